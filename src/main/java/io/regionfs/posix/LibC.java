@@ -64,6 +64,8 @@ public interface LibC {
   int POLLIN = 1;
   int POLLOUT = 4;
   int EPOLLIN = 1;
+  int EPOLLRDHUP = 0x2000;
+
   int EPOLLOUT = 4;
   int EPOLL_CTL_ADD = 1;
   int EPOLL_CTL_DEL = 2;

@@ -19,7 +19,9 @@ import org.slf4j.LoggerFactory;
 /**
  * A connection's socket and the thread that serves it. Whoever holds the lock {@code receiving}
  * reads from the socket. This is normally the link's thread. A thread that waits for a completion
- * can take over the reading with {@link #drive}.
+ * can take over the reading with {@link #drive}. If a queue pair only gets answers ({@link
+ * Doorbell}), the link's thread leaves them in the socket for that thread: an answer that comes
+ * before anybody waits for it then wakes nobody.
  *
  * <p>Lock order: {@code receiving}, then the queue pair's transmit lock, then this object's
  * monitor.
@@ -49,6 +51,9 @@ final class SocketLink {
   private volatile boolean ready;
   private volatile boolean driven;
   private volatile boolean ended;
+
+  /** The last thread that began to wait could not become the reader, and relies on the link's. */
+  private volatile boolean reliedOn;
 
   @GuardedBy("this")
   private int armed;
@@ -245,6 +250,7 @@ final class SocketLink {
    */
   private boolean isNeededElsewhere() {
     return driven
+        || pair.onlyAsks()
         || pair.isOutputBlocked()
         || receiver.frameBytes() > MOST_POLLED_BYTES
         || faults.delaysOrStops();
@@ -282,6 +288,13 @@ final class SocketLink {
    * not possible, for example because another thread is reading.
    */
   boolean drive() {
+    boolean reads = becomeReader();
+    reliedOn = !reads;
+    arm();
+    return reads;
+  }
+
+  private boolean becomeReader() {
     if (!ready
         || ended
         || faults.delaysOrStops()
@@ -294,7 +307,6 @@ final class SocketLink {
       return false;
     }
     driven = true;
-    arm();
     return true;
   }
 
@@ -342,7 +354,7 @@ final class SocketLink {
     if (closed || !ready) {
       return;
     }
-    int wanted = driven ? 0 : LibC.EPOLLIN;
+    int wanted = inputEvents();
     if (pair.isOutputBlocked()) {
       wanted |= LibC.EPOLLOUT;
     }
@@ -355,6 +367,13 @@ final class SocketLink {
       Memory.putLong(armEvent + Architecture.EPOLL_EVENT_DATA, 0);
       C.epoll_ctl(epoll, LibC.EPOLL_CTL_MOD, socket, armEvent);
     }
+  }
+
+  private int inputEvents() {
+    if (pair.onlyAsks() && !reliedOn) {
+      return LibC.EPOLLRDHUP;
+    }
+    return driven ? 0 : LibC.EPOLLIN;
   }
 
   void faultsChanged() {

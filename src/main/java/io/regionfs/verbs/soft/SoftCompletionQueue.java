@@ -45,6 +45,9 @@ final class SoftCompletionQueue extends IbvCQ {
 
   private volatile boolean armed;
 
+  /** Armed, and not polled since. */
+  private volatile boolean justArmed;
+
   @GuardedBy("this")
   private boolean solicitedOnly;
 
@@ -171,12 +174,13 @@ final class SoftCompletionQueue extends IbvCQ {
   synchronized void arm(boolean onlySolicited) {
     solicitedOnly = armed ? solicitedOnly && onlySolicited : onlySolicited;
     armed = true;
+    justArmed = true;
   }
 
   /**
    * Takes completions off the queue and returns their number. If there are none, it reads the
-   * connections first. Not if the queue is armed: then the thread that waits for the event reads
-   * them, or the connections' own threads.
+   * connections first. Not right after the queue was armed: then the thread is about to wait for
+   * the event, and reads them while it does.
    */
   int pollInto(IbvWC[] out, int wanted) throws IOException {
     if (!isOpen()) {
@@ -185,7 +189,9 @@ final class SoftCompletionQueue extends IbvCQ {
     if (overrun) {
       throw new IOException("completion queue was overrun");
     }
-    if (count == 0 && !armed) {
+    boolean aboutToWait = armed && justArmed;
+    justArmed = false;
+    if (count == 0 && !aboutToWait) {
       for (SoftQueuePair pair : pairs) {
         pair.progress();
       }

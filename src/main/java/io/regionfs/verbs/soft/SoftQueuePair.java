@@ -264,6 +264,11 @@ final class SoftQueuePair extends IbvQP implements Doorbell {
     waitsForRing = true;
   }
 
+  /** Whether it has a {@link Doorbell}, so that the peer sends nothing but answers. */
+  boolean onlyAsks() {
+    return waitsForRing;
+  }
+
   @Override
   public void ring() {
     flush();
