@@ -3,7 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.archive.Progress;
 import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.Json;
-import io.regionfs.posix.LibC;
+import io.regionfs.posix.Processes;
 import io.regionfs.threads.DaemonThreads;
 import java.io.PrintWriter;
 import java.util.LinkedHashMap;
@@ -13,7 +13,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Shows on a terminal how far a save or load is, and in the end what it has done. */
 final class ArchiveReport implements AutoCloseable {
-  private static final int STDERR = 2;
   private static final long PAUSE_MILLIS = 500;
   private static final double NANOS = 1e9;
   private static final String CLEAR_LINE = "\r\033[K";
@@ -26,7 +25,7 @@ final class ArchiveReport implements AutoCloseable {
   ArchiveReport(Progress progress, PrintWriter err, boolean quiet) {
     this.progress = progress;
     this.err = err;
-    boolean shown = !quiet && LibC.INSTANCE.isatty(STDERR) == 1;
+    boolean shown = !quiet && Processes.isErrorTerminal();
     painter = shown ? DaemonThreads.start(this::paint, "regionfs-progress") : null;
   }
 

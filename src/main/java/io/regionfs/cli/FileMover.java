@@ -2,7 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.daemon.ControlClient;
 import io.regionfs.daemon.RunningMounts;
-import io.regionfs.posix.LibC;
+import io.regionfs.posix.Processes;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -17,20 +17,19 @@ final class FileMover {
   /** How many files are on their way at a time. */
   private static final int TOGETHER = 64;
 
-  /** The node is asked again after a twentieth of the time since a file has moved. */
-  private static final int PAUSES = 20;
+  /** The node is asked again after a fiftieth of the time since a file has moved. */
+  private static final int PAUSES = 50;
 
   private static final long LEAST_PAUSE_MILLIS = 2;
   private static final long LONGEST_PAUSE_MILLIS = 200;
   private static final long SHOWN_MILLIS = 500;
-  private static final int STDERR = 2;
 
   /** For each answer. The node waits that long for the new homes and the metadata service. */
   private static final Duration DEADLINE = Duration.ofSeconds(60);
 
   private final RunningMounts.Entry node;
   private final PrintWriter err;
-  private final boolean shows = LibC.INSTANCE.isatty(STDERR) == 1;
+  private final boolean shows = Processes.isErrorTerminal();
   private final List<Move> moves = new ArrayList<>();
   private long shownAt = System.nanoTime();
   private final List<String> failures = new ArrayList<>();

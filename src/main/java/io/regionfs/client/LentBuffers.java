@@ -13,7 +13,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
-import io.regionfs.posix.ProcessWatch;
+import io.regionfs.posix.Processes;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.InodeList;
@@ -112,7 +112,7 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
         self,
         true,
         true,
-        new Exporter(pid, ProcessWatch.startOf(pid)),
+        new Exporter(pid, Processes.startOf(pid)),
         0,
         true);
   }

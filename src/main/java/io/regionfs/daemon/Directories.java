@@ -1,7 +1,7 @@
 package io.regionfs.daemon;
 
-import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountTable;
+import io.regionfs.posix.Processes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
@@ -35,7 +35,7 @@ public record Directories(int uid, Map<String, String> environment) {
   private static final int LONGEST_NAME = 120;
 
   public static Directories ofThisProcess() {
-    return new Directories(LibC.INSTANCE.getuid(), System.getenv());
+    return new Directories(Processes.ownUser(), System.getenv());
   }
 
   public Path state(Path mountPoint) {
@@ -117,7 +117,7 @@ public record Directories(int uid, Map<String, String> environment) {
       }
       createPrivate(directory);
       Object owner = Files.getAttribute(directory, "unix:uid", LinkOption.NOFOLLOW_LINKS);
-      int self = LibC.INSTANCE.getuid();
+      int self = Processes.ownUser();
       if (!Integer.valueOf(self).equals(owner) && self != 0) {
         String user = Files.getOwner(directory, LinkOption.NOFOLLOW_LINKS).getName();
         throw new CommandException(

@@ -1,6 +1,6 @@
 package io.regionfs.daemon;
 
-import io.regionfs.posix.ProcessWatch;
+import io.regionfs.posix.Processes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,7 +41,7 @@ public record LongWork(long pid, long start, boolean failed, String text) {
 
   /** Whether the process is still at it. */
   public boolean isGoingOn() {
-    return !failed && !text.isEmpty() && ProcessWatch.isRunning(pid, start);
+    return !failed && !text.isEmpty() && Processes.isRunning(pid, start);
   }
 
   static void begin(Path stateDirectory, String text) {
@@ -70,7 +70,7 @@ public record LongWork(long pid, long start, boolean failed, String text) {
           unfinished,
           List.of(
               Long.toString(pid),
-              Long.toString(ProcessWatch.startOf(pid)),
+              Long.toString(Processes.startOf(pid)),
               Boolean.toString(failed),
               text.replaceAll("\\s+", " ")));
       Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);

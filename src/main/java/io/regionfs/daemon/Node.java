@@ -31,7 +31,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.ProcessWatch;
+import io.regionfs.posix.Processes;
 import io.regionfs.region.CopyKeeper;
 import io.regionfs.region.FileHomes;
 import io.regionfs.region.HomeHandler;
@@ -549,7 +549,7 @@ public final class Node implements ServingProcess {
     long pid = ProcessHandle.current().pid();
     return new RunningMounts.Entry(
         pid,
-        ProcessWatch.startOf(pid),
+        Processes.startOf(pid),
         options.mountPoint(),
         options.stateDirectory(),
         directory.base(),

@@ -1,6 +1,6 @@
 package io.regionfs.daemon;
 
-import io.regionfs.posix.ProcessWatch;
+import io.regionfs.posix.Processes;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.Writer;
@@ -33,7 +33,7 @@ public final class RunningMounts {
   /**
    * A running node.
    *
-   * @param start the start time of the process, see {@link ProcessWatch#startOf}
+   * @param start the start time of the process, see {@link Processes#startOf}
    * @param memoryDirectory the directory of the memory that it lends
    * @param ownsCluster whether the node runs its own metadata service, so that its files cannot be
    *     reached while it does not run
@@ -49,7 +49,7 @@ public final class RunningMounts {
       boolean ownsCluster,
       long lentBytes) {
     public boolean isRunning() {
-      return ProcessWatch.isRunning(pid, start);
+      return Processes.isRunning(pid, start);
     }
   }
 

@@ -8,6 +8,7 @@ import io.regionfs.model.Exporter;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.ProcessWatch;
+import io.regionfs.posix.Processes;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.Map;
@@ -69,8 +70,8 @@ final class ExportedFiles implements AutoCloseable {
    * it is in another PID namespace.
    */
   static Exporter of(int thread) {
-    int pid = thread <= 0 ? 0 : ProcessWatch.processOf(thread);
-    long start = pid == 0 ? 0 : ProcessWatch.startOf(pid);
+    int pid = thread <= 0 ? 0 : Processes.processOf(thread);
+    long start = pid == 0 ? 0 : Processes.startOf(pid);
     if (start == 0) {
       throw new FsException(Errno.ESRCH, "this node sees no process " + thread);
     }
@@ -83,10 +84,10 @@ final class ExportedFiles implements AutoCloseable {
    * there is none.
    */
   Exporter ownerOf(InodeId inode, int caller) {
-    int callers = ProcessWatch.processOf(caller);
+    int callers = Processes.processOf(caller);
     int other = 0;
     for (Writer writer : writers.getOrDefault(inode, Set.of())) {
-      int process = ProcessWatch.processOf(writer.thread);
+      int process = Processes.processOf(writer.thread);
       if (process != 0 && process == callers) {
         return of(process);
       }

@@ -2,9 +2,6 @@ package io.regionfs.posix;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.threads.DaemonThreads;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.slf4j.Logger;
@@ -38,7 +35,7 @@ public final class ProcessWatch implements AutoCloseable {
 
   private record Watched(int pid, long start, int descriptor, Runnable ended) {
     boolean isRunning() {
-      return ProcessWatch.isRunning(pid, start);
+      return Processes.isRunning(pid, start);
     }
   }
 
@@ -52,49 +49,10 @@ public final class ProcessWatch implements AutoCloseable {
   }
 
   /**
-   * When the process started, in clock ticks since boot; 0 if there is none. A zombie counts as
-   * ended.
-   */
-  public static long startOf(long pid) {
-    try {
-      String stat = Files.readString(Path.of("/proc", Long.toString(pid), "stat"));
-      // The second field is the program's name in parentheses. The name may itself contain blanks
-      // and parentheses.
-      String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
-      return fields[0].equals("Z") || fields[0].equals("X") ? 0 : Long.parseLong(fields[19]);
-    } catch (IOException e) {
-      return 0;
-    }
-  }
-
-  /**
-   * Whether this process is still running. A later process with the same number does not count.
-   *
-   * @param start as {@link #startOf} gave it
-   */
-  public static boolean isRunning(long pid, long start) {
-    return start != 0 && startOf(pid) == start;
-  }
-
-  /** The process of a thread; 0 if there is none. */
-  public static int processOf(int thread) {
-    try {
-      for (String line : Files.readAllLines(Path.of("/proc", Integer.toString(thread), "status"))) {
-        if (line.startsWith("Tgid:")) {
-          return Integer.parseInt(line.substring("Tgid:".length()).strip());
-        }
-      }
-    } catch (IOException e) {
-      LOG.debug("thread {} is gone", thread, e);
-    }
-    return 0;
-  }
-
-  /**
    * Calls back once, when the process has ended. If it has ended already, calls back at once in the
    * caller's thread.
    *
-   * @param start as {@link #startOf} gave it
+   * @param start as {@link Processes#startOf} gave it
    */
   public void watch(int pid, long start, Runnable ended) {
     int descriptor = (int) C.syscall(PIDFD_OPEN, pid, 0, 0, 0, 0, 0);

@@ -37,13 +37,13 @@ class ProcessWatchTest {
   }
 
   private void watch(int pid, Runnable ended) {
-    watch.watch(pid, ProcessWatch.startOf(pid), ended);
+    watch.watch(pid, Processes.startOf(pid), ended);
   }
 
   @Test
   void aProcessThatIsGoneIsToldAtOnce() throws Exception {
     Process process = sleeping();
-    long start = ProcessWatch.startOf(process.pid());
+    long start = Processes.startOf(process.pid());
     process.destroyForcibly().waitFor();
     AtomicInteger told = new AtomicInteger();
     watch.watch((int) process.pid(), start, told::incrementAndGet);
@@ -54,8 +54,7 @@ class ProcessWatchTest {
   void anotherProcessOfTheSameNumberIsNotTheOneThatWasMeant() throws Exception {
     Process process = sleeping();
     AtomicInteger told = new AtomicInteger();
-    watch.watch(
-        (int) process.pid(), ProcessWatch.startOf(process.pid()) - 1, told::incrementAndGet);
+    watch.watch((int) process.pid(), Processes.startOf(process.pid()) - 1, told::incrementAndGet);
     assertThat(told).hasValue(1);
     process.destroyForcibly().waitFor();
   }
@@ -65,7 +64,7 @@ class ProcessWatchTest {
     int self = (int) ProcessHandle.current().pid();
     int thread = (int) LibC.INSTANCE.syscall(186, 0, 0, 0, 0, 0, 0);
     assertThat(thread).isNotEqualTo(self);
-    assertThat(ProcessWatch.processOf(thread)).isEqualTo(self);
-    assertThat(ProcessWatch.processOf(1 << 29)).isZero();
+    assertThat(Processes.processOf(thread)).isEqualTo(self);
+    assertThat(Processes.processOf(1 << 29)).isZero();
   }
 }

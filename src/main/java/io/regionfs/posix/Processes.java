@@ -1,0 +1,83 @@
+package io.regionfs.posix;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.OptionalInt;
+
+/**
+ * What /proc says about processes. Short commands need nothing else from the system, and start in
+ * half the time if they load neither {@link LibC} nor a logger.
+ */
+public final class Processes {
+  private static final int STDERR = 2;
+
+  private Processes() {}
+
+  /**
+   * When the process started, in clock ticks since boot; 0 if there is none. A zombie counts as
+   * ended.
+   */
+  public static long startOf(long pid) {
+    try {
+      String stat = read(Long.toString(pid), "stat");
+      // The second field is the program's name in parentheses. The name may itself contain blanks
+      // and parentheses.
+      String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
+      return fields[0].equals("Z") || fields[0].equals("X") ? 0 : Long.parseLong(fields[19]);
+    } catch (IOException e) {
+      return 0;
+    }
+  }
+
+  /**
+   * Whether this process is still running. A later process with the same number does not count.
+   *
+   * @param start as {@link #startOf} gave it
+   */
+  public static boolean isRunning(long pid, long start) {
+    return start != 0 && startOf(pid) == start;
+  }
+
+  /** The process of a thread; 0 if there is none. */
+  public static int processOf(int thread) {
+    return status(Integer.toString(thread), "Tgid:").orElse(0);
+  }
+
+  /** As getuid(2). */
+  public static int ownUser() {
+    return status("self", "Uid:").orElseGet(() -> LibC.INSTANCE.getuid());
+  }
+
+  /** Whether this process prints its errors on a terminal. */
+  public static boolean isErrorTerminal() {
+    try {
+      String file = Files.readSymbolicLink(Path.of("/proc/self/fd/" + STDERR)).toString();
+      return file.startsWith("/dev/pts/")
+          || file.startsWith("/dev/tty")
+          || file.equals("/dev/console");
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** The first number in a line of a process's status. */
+  private static OptionalInt status(String process, String label) {
+    try {
+      for (String line : read(process, "status").split("\n", -1)) {
+        if (line.startsWith(label)) {
+          return OptionalInt.of(Integer.parseUnsignedInt(line.split("\t", -1)[1]));
+        }
+      }
+      return OptionalInt.empty();
+    } catch (IOException e) {
+      return OptionalInt.empty();
+    }
+  }
+
+  /** The name of a program may be any bytes. */
+  private static String read(String process, String file) throws IOException {
+    return Files.readString(Path.of("/proc", process, file), StandardCharsets.ISO_8859_1);
+  }
+}
