@@ -34,30 +34,30 @@ def move(target):
 
 
 class Reader(threading.Thread):
+    bytes, stopped = 0, False
+
     def run(self):
-        self.bytes, self.stopped = 0, False
         descriptor = os.open(path, os.O_RDONLY)
         while not self.stopped:
             self.bytes += len(os.pread(descriptor, BLOCK, self.bytes % (size - BLOCK)))
         os.close(descriptor)
 
-
-def rate_during(work):
-    reader = Reader()
-    began = time.monotonic()
-    reader.start()
-    result = work()
-    reader.stopped = True
-    reader.join()
-    return reader.bytes / (time.monotonic() - began), result
+    def rate_during(self, work):
+        began, before = time.monotonic(), self.bytes
+        result = work()
+        return (self.bytes - before) / (time.monotonic() - began), result
 
 
 if subprocess.run([regionfs, "region", "--json", path], check=True, capture_output=True, text=True).stdout.count(f'"{first}"'):
     first, second = second, first
 new_memory = have_memory()
 alone = move(first)
-read_alone, _ = rate_during(lambda: time.sleep(2))
+reader = Reader(daemon=True)
+reader.start()
+read_alone, _ = reader.rate_during(lambda: time.sleep(2))
 have_memory()
-read_during, moved = rate_during(lambda: move(second))
+read_during, moved = reader.rate_during(lambda: move(second))
+reader.stopped = True
+reader.join()
 print(json.dumps({
     "new_memory": new_memory, "move": alone, "move_beside_reader": moved, "read": read_alone, "read_during": read_during}))

@@ -16,7 +16,7 @@ import picocli.CommandLine.Spec;
     name = "drain",
     sortOptions = false,
     description = {
-      "Move all files away from the memory of a host, so that it can be unmounted.",
+      "Move all files and copies away from the memory of a host, so that it can be unmounted.",
       "%nPrograms can use the files meanwhile. New files go to other hosts until this host mounts"
           + " again, or until --undo. If the command is interrupted, run it again.%n"
     })
@@ -41,7 +41,7 @@ final class DrainCommand implements Callable<Integer> {
     HostDrain drain = new HostDrain(StatusCommand.chosen(directory), host);
     PrintWriter out = Objects.requireNonNull(spec).commandLine().getOut();
     if (undo) {
-      long unused = drain.takeNoFiles(false);
+      var unused = drain.takeNoFiles(false);
       out.println(host + " takes files again");
       out.flush();
     } else {

@@ -36,6 +36,7 @@ final class FileMover {
   private long finishedAt = System.nanoTime();
   private long files;
   private long bytes;
+  private long copiesLeft;
 
   /** A file on its way. */
   private static final class Move {
@@ -81,7 +82,8 @@ final class FileMover {
   }
 
   /**
-   * @param from the number of the host whose stripes move; 0: the file's home
+   * @param from the number of the host whose bytes move, which may be stripes or a copy; 0: the
+   *     file's home
    */
   void move(String path, long inode, String target, long from) {
     moves.add(new Move(path, inode, target, from));
@@ -107,6 +109,11 @@ final class FileMover {
 
   long bytes() {
     return bytes;
+  }
+
+  /** How many copies stay, because no other host can take them. */
+  long copiesLeft() {
+    return copiesLeft;
   }
 
   long failed() {
@@ -152,7 +159,9 @@ final class FileMover {
 
   private void finish(Move move, Map<?, ?> report) {
     String error = String.valueOf(report.get("error"));
-    if (error.isEmpty()) {
+    if (report.get("skipped") instanceof String why) {
+      copiesLeft += why.equals("copy") ? 1 : 0;
+    } else if (error.isEmpty()) {
       files++;
       bytes += number(report, "size");
     } else {

@@ -4,7 +4,9 @@ import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.ControlClient;
 import io.regionfs.daemon.RunningMounts;
 import java.io.PrintWriter;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Moves all files away from a host, which takes no new ones meanwhile.
@@ -24,15 +26,11 @@ record HostDrain(RunningMounts.Entry node, String host) {
   /**
    * Lets the host take new files, or no more.
    *
-   * @return the host's number
+   * @return the host's {@code id}, and the inodes of some files that are {@code remaining}
    */
-  long takeNoFiles(boolean drains) {
-    Map<String, ?> answer =
-        ControlClient.ask(
-            node,
-            Map.of("command", "drain", "host", host, "drains", drains),
-            StatusCommand.DEADLINE);
-    return answer.get("id") instanceof Long id ? id : 0;
+  Map<String, ?> takeNoFiles(boolean drains) {
+    return ControlClient.ask(
+        node, Map.of("command", "drain", "host", host, "drains", drains), StatusCommand.DEADLINE);
   }
 
   /**
@@ -43,23 +41,15 @@ record HostDrain(RunningMounts.Entry node, String host) {
    * @throws CommandException if files are left
    */
   void run(PrintWriter out, PrintWriter err) {
-    long id = takeNoFiles(true);
-    MountedPath root = MountedPath.ofDirectory(node.mountPoint());
+
     long files = 0;
     long bytes = 0;
     FileMover mover;
     int round = 0;
     do {
       mover = new FileMover(node, err);
-      FileMover all = mover;
-      TreeWalk.below(
-          root,
-          found -> {
-            if (found.isAt(id)) {
-              MoveCommand.move(all, found, "", found.stripeHosts().isEmpty() ? 0 : id);
-            }
-          });
-      mover.finish();
+      moveAll(mover);
+
       files += mover.files();
       bytes += mover.bytes();
     } while (++round < ROUNDS && (mover.files() > 0 || mayMoveLater(mover)));
@@ -67,6 +57,15 @@ record HostDrain(RunningMounts.Entry node, String host) {
     out.println(
         MoveCommand.summary(files, bytes) + (files == 1 ? " has left " : " have left ") + host);
     out.flush();
+    if (mover.copiesLeft() > 0) {
+      err.println(
+          mover.copiesLeft()
+              + (mover.copiesLeft() == 1 ? " copy stays" : " copies stay")
+              + ", because no other host can take another one: while "
+              + host
+              + " is away, these files have one copy fewer");
+      err.flush();
+    }
     if (mover.failed() > 0) {
       throw new CommandException(
           mover.failed()
@@ -76,6 +75,25 @@ record HostDrain(RunningMounts.Entry node, String host) {
                   ? "close them on " + host + ", then run this again"
                   : "run this again"));
     }
+  }
+
+  private void moveAll(FileMover mover) {
+    Map<String, ?> answer = takeNoFiles(true);
+    long id = answer.get("id") instanceof Long number ? number : 0;
+    Set<Long> seen = new HashSet<>(); // a file may have several names
+    TreeWalk.below(
+        MountedPath.ofDirectory(node.mountPoint()),
+        found -> {
+          if ((found.isAt(id) || found.copyHosts().contains(id)) && seen.add(found.inode())) {
+            MoveCommand.move(mover, found, "", id);
+          }
+        });
+    for (Object other : StatusText.list(answer, "remaining")) {
+      if (other instanceof Long inode && seen.add(inode)) {
+        mover.move("an open file without a name (inode " + inode + ")", inode, "", id);
+      }
+    }
+    mover.finish();
   }
 
   /** Waits a little if there is a file for which that may help. */

@@ -21,7 +21,8 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Move the bytes of files to the memory of another host. Their names stay.",
-      "%nPrograms can use the files meanwhile. Those that write wait until the file has moved. A"
+      "%nPrograms can use the files meanwhile. Those that write wait until the file has moved,"
+          + " unless it has copies. A"
           + " file that programs of its own host have open stays where it is.%n"
     })
 final class MoveCommand implements Callable<Integer> {
@@ -81,7 +82,7 @@ final class MoveCommand implements Callable<Integer> {
   }
 
   /**
-   * @param from the number of the host whose stripes move; 0: the file's home
+   * @param from as in {@link FileMover#move(String, long, String, long)}
    */
   static void move(FileMover mover, TreeWalk.Found found, String target, long from) {
     if (found.isFile()) {

@@ -65,12 +65,29 @@ final class StatusText {
     if (capacity.containsKey("clusterBytes")) {
       line(out, "cluster", used(capacity, "clusterUsedBytes", "clusterBytes"));
     }
+    copies(map(status, "copies"), out);
     FabricText.print(fabric, map(status, "regions"), out);
     line(out, "data calls", calls(map(status, "homeCalls")));
     List<?> nodes = list(status, "nodes");
     if (!nodes.isEmpty()) {
       out.println();
       nodes(nodes, out);
+    }
+  }
+
+  private static void copies(Map<?, ?> copies, PrintWriter out) {
+    if (copies.get("held") instanceof Long held && held > 0) {
+      line(out, "copies", held + " of other hosts' files");
+    }
+    if (copies.get("incompleteFiles") instanceof Long files && files > 0) {
+      line(
+          out,
+          "to copy",
+          bytes(copies.get("missingBytes"))
+              + " for "
+              + files
+              + (files == 1 ? " file" : " files")
+              + " of this host");
     }
   }
 

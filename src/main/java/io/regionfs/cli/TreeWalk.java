@@ -29,6 +29,7 @@ final class TreeWalk {
    * @param links the number of its names
    * @param replicas on how many hosts the bytes of a file should be
    * @param stripeHosts the numbers of the hosts that have the stripes of a file, if it is striped
+   * @param copyHosts the numbers of the hosts that have copies of it
    */
   record Found(
       String path,
@@ -40,7 +41,8 @@ final class TreeWalk {
       long bytes,
       long links,
       long replicas,
-      List<?> stripeHosts) {
+      List<?> stripeHosts,
+      List<?> copyHosts) {
     /** Whether a host has bytes of the file, not counting copies. */
     boolean isAt(long host) {
       return home == host || stripeHosts.contains(host);
@@ -122,7 +124,8 @@ final class TreeWalk {
               number(fields.get(7)),
               number(fields.get(8)),
               number(fields.get(9)),
-              fields.get(10) instanceof List<?> hosts ? hosts : List.of());
+              fields.get(10) instanceof List<?> hosts ? hosts : List.of(),
+              fields.size() > 11 && fields.get(11) instanceof List<?> copies ? copies : List.of());
       each.accept(one);
       if (one.isDirectory()) {
         left.add(new Directory(one.path, one.inode));

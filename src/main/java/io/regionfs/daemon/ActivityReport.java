@@ -86,6 +86,18 @@ final class ActivityReport implements AutoCloseable {
     return report;
   }
 
+  /** Asks all living nodes for the reads and writes of their programs in the last second. */
+  double readsAndWrites() {
+    double rate = 0;
+    for (ClusterActivity.Host host : ask(ActivityQuery.newBuilder().setSeconds(1).build())) {
+      if (host.activity() != null) {
+        ActivitySample now = host.activity().getNow();
+        rate += now.getReads().getRate() + now.getWrites().getRate();
+      }
+    }
+    return rate;
+  }
+
   /** Asks all living nodes for what is missing in the history. */
   void collect(ClusterHistory history) {
     Set<String> living =

@@ -43,7 +43,7 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
 
   @Override
   public boolean isAlive(NodeId node) {
-    return metadata.node(node).alive();
+    return metadata.isAlive(node);
   }
 
   @Override
@@ -62,10 +62,10 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
   }
 
   @Override
-  public @Nullable NodeId placeForCopy(Set<NodeId> except) {
+  public @Nullable NodeId placeForCopy(long bytes, Set<NodeId> except) {
     return metadata.recentNodes().stream()
         .filter(node -> !node.id().equals(self()) && !except.contains(node.id()))
-        .filter(node -> node.hasRoomFor(0))
+        .filter(node -> node.hasRoomFor(bytes))
         .max(Comparator.comparingLong(ClusterNode::freeBytes))
         .map(ClusterNode::id)
         .orElse(null);

@@ -18,6 +18,7 @@ import io.regionfs.proto.TakeOverProgressOrBuilder;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.DaemonThreads;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,6 +28,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.DoubleSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -37,8 +39,12 @@ import org.jspecify.annotations.Nullable;
 final class MoveControl {
   private static final Duration DEADLINE = Duration.ofSeconds(5);
 
+  /** With so many reads and writes of programs, moves leave room for them. */
+  private static final int BUSY_PER_SECOND = 50;
+
   private final MetadataClient metadata;
   private final RpcTransport transport;
+  private final RenewedValue<Boolean> busy;
 
   /** Those of the hosts that lend memory now. */
   private final Map<InetSocketAddress, RpcClient> clients = new ConcurrentHashMap<>();
@@ -46,8 +52,15 @@ final class MoveControl {
   /**
    * @param metadata waits for the service, but not without limit
    * @param transport closes the clients
+   * @param readsAndWrites of the programs of all hosts, per second
    */
-  MoveControl(MetadataClient metadata, RpcTransport transport) {
+  MoveControl(MetadataClient metadata, RpcTransport transport, DoubleSupplier readsAndWrites) {
+    this.busy =
+        new RenewedValue<>(
+            () -> readsAndWrites.getAsDouble() >= BUSY_PER_SECOND,
+            Duration.ofMillis(500),
+            System::nanoTime,
+            task -> DaemonThreads.start(task, "cluster-load"));
     this.metadata = metadata;
     this.transport = transport;
   }
@@ -58,7 +71,7 @@ final class MoveControl {
    * @param ticket a random number, the same in all requests for this move
    * @param target the name of the host that gets it; empty: one with free memory. Later requests
    *     have to name the host that the first answer named
-   * @param from the host whose stripes move; 0: the file's home
+   * @param from the host whose bytes move, which may be stripes or a copy; 0: the file's home
    * @param begun the number of the host that an earlier answer named, from where the target has
    *     begun to take the file; 0: no answer yet
    */
@@ -133,20 +146,47 @@ final class MoveControl {
         // Or the target has moved the file, and started again since.
       }
       Attributes file = metadata.attributes(new InodeId(wanted.inode));
-      ClusterNode node = target.isEmpty() ? withRoom(file, lenders) : host(target, lenders);
-      target = node.name();
       NodeId from = wanted.from == 0 ? file.home() : new NodeId((int) wanted.from);
-      if (file.type() != FileType.FILE || from.equals(node.id()) || !file.isAt(from)) {
+      if (file.type() != FileType.FILE || !hasBytes(from, file)) {
+        return skipped("gone");
+      }
+      ClusterNode node = target.isEmpty() ? withRoom(file, from, lenders) : host(target, lenders);
+      if (node == null) {
+        return skipped("copy");
+      }
+      target = node.name();
+      if (from.equals(node.id())) {
         return report(target, finished(0, "").setSize(file.size()), 0);
       }
+
       return report(target, takeOver(wanted, from.value(), node), from.value());
     } catch (FsException e) {
-      return report(target, finished(e.errno().code(), e.detail()), 0);
+      return e.errno() == Errno.ENOENT && wanted.from != 0
+          ? skipped("gone")
+          : report(target, finished(e.errno().code(), e.detail()), 0);
     }
   }
 
+  private static boolean hasBytes(NodeId host, Attributes file) {
+    return file.isAt(host) || file.copies().hosts().contains(host);
+  }
+
+  /**
+   * @param why "gone": the host has nothing of the file; "copy": no other host can take its copy
+   */
+  private static Map<String, @Nullable Object> skipped(String why) {
+    Map<String, @Nullable Object> report = report("", finished(0, ""), 0);
+    report.put("skipped", why);
+    return report;
+  }
+
   private TakeOverProgress takeOver(Wanted wanted, long from, ClusterNode to) {
-    TakeOver ask = TakeOver.newBuilder().setFrom((int) from).setTicket(wanted.ticket).build();
+    TakeOver ask =
+        TakeOver.newBuilder()
+            .setFrom((int) from)
+            .setTicket(wanted.ticket)
+            .setThrottled(busy.get())
+            .build();
     HomeCall call = HomeCall.newBuilder().setInode(wanted.inode).setTakeOver(ask).build();
     return call(to, call).getTakeOver();
   }
@@ -155,15 +195,31 @@ final class MoveControl {
     return TakeOverProgress.newBuilder().setFinished(true).setErrno(errno).setDetail(detail);
   }
 
-  /** A host with room for the file, the more probably the more room it has. */
-  private static ClusterNode withRoom(Attributes file, List<ClusterNode> lenders) {
+  /**
+   * A host with room for the file. If there is none, one with a copy can become the home. Null if
+   * only a copy is to move, and no host can take it.
+   */
+  private static @Nullable ClusterNode withRoom(
+      Attributes file, NodeId from, List<ClusterNode> lenders) {
     List<ClusterNode> possible =
         lenders.stream()
-            .filter(node -> !file.isAt(node.id()) && node.freeBytes() > file.allocatedBytes())
+            .filter(node -> !hasBytes(node.id(), file) && node.freeBytes() > file.allocatedBytes())
             .toList();
-    if (possible.isEmpty()) {
-      throw new FsException(Errno.ENOSPC, "no other host has room for it");
+    if (!possible.isEmpty()) {
+      return anyOf(possible);
     }
+    if (!file.isAt(from)) {
+      return null;
+    }
+    return lenders.stream()
+        .filter(node -> file.copies().hosts().contains(node.id()) && node.freeBytes() > 0)
+        .findFirst()
+        .orElseThrow(() -> new FsException(Errno.ENOSPC, "no other host has room for it"));
+  }
+
+  /** One of the hosts, the more probably the more room it has. */
+  private static ClusterNode anyOf(List<ClusterNode> possible) {
+
     long at =
         ThreadLocalRandom.current()
             .nextLong(possible.stream().mapToLong(ClusterNode::freeBytes).sum());
@@ -176,14 +232,15 @@ final class MoveControl {
     return possible.get(0);
   }
 
-  /** Has a host take no new files, or take them again. */
+  /** Has a host take no new files, or take them again. Names some that it has. */
   Map<String, @Nullable Object> drain(Map<String, @Nullable Object> request) {
     String name = String.valueOf(request.get("host"));
     for (ClusterNode node : metadata.nodes()) {
       if (node.name().equals(name) && node.alive()) {
         boolean drains = !Boolean.FALSE.equals(request.get("drains"));
-        var unused = call(node, HomeCall.newBuilder().setTakeNoFiles(drains).build());
-        return Map.of("id", (long) node.id().value());
+        HomeReply reply = call(node, HomeCall.newBuilder().setTakeNoFiles(drains).build());
+        return Map.of(
+            "id", (long) node.id().value(), "remaining", reply.getRemaining().getInodesList());
       }
     }
     throw new CommandException("no host " + name + " is up: see 'regionfs host list'");

@@ -287,7 +287,7 @@ public final class Node implements ServingProcess {
             regionReporter,
             quotaControl,
             treeControl,
-            new MoveControl(ofCommands, transport),
+            new MoveControl(ofCommands, transport, activity::readsAndWrites),
             replicas);
     lifetimes.add("control", new ControlServer(entry.controlSocket(), commands));
     lifetimes.add("entry", () -> running.remove(entry));

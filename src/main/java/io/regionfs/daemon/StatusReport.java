@@ -4,6 +4,7 @@ import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
 import io.regionfs.fuse.FuseMount;
 import io.regionfs.meta.Membership;
+import io.regionfs.region.CopyRepairs;
 import io.regionfs.region.HomeHandler;
 import io.regionfs.region.LentMemory;
 import io.regionfs.region.LentStatus;
@@ -72,6 +73,7 @@ final class StatusReport {
     capacity.put("ownUsedBytes", memory.allocatedBytes());
     status.put("capacity", capacity);
     status.put("regions", regions(memory));
+    status.put("copies", copies());
     status.put("homeCalls", homeCalls());
     Map<String, @Nullable Object> service = new LinkedHashMap<>();
     service.put("clusterId", membership.clusterId());
@@ -79,6 +81,15 @@ final class StatusReport {
     metadata.addTo(service, status, capacity);
     status.put("metadata", service);
     return status;
+  }
+
+  private Map<String, @Nullable Object> copies() {
+    CopyRepairs repairs = lent.copyRepairs();
+    Map<String, @Nullable Object> copies = new LinkedHashMap<>();
+    copies.put("held", lent.heldCopyCount());
+    copies.put("incompleteFiles", repairs.regions());
+    copies.put("missingBytes", repairs.bytes());
+    return copies;
   }
 
   private Map<String, @Nullable Object> node() {

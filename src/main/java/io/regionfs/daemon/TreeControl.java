@@ -83,7 +83,8 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
         attributes.getAllocatedBytes(),
         attributes.getLinks(),
         Math.max(1, attributes.getReplicas()),
-        attributes.getStripeHostsList());
+        attributes.getStripeHostsList(),
+        attributes.getCopiesList());
   }
 
   /** Asks a home which of these files it does not have. If it does not answer, it is away. */

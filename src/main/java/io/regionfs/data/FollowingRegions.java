@@ -72,8 +72,7 @@ public final class FollowingRegions implements Regions {
   @MustBeClosed
   @SuppressWarnings("MustBeClosedChecker") // closed by the result
   private Region open(InodeId inode, NodeId home, boolean mayBeNew, int part) {
-    Place place =
-        mayBeNew ? new Place(home, regions.open(inode, home, true)) : find(inode, home, part);
+    Place place = find(inode, home, part, mayBeNew);
     return new FollowingRegion(inode, part, place, this);
   }
 
@@ -119,13 +118,18 @@ public final class FollowingRegions implements Regions {
   }
 
   /** Opens a region that exists. */
-  @SuppressWarnings("MustBeClosedChecker") // the caller closes it
   Place find(InodeId inode, NodeId lastKnown, int part) {
+    return find(inode, lastKnown, part, false);
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // the caller closes it
+  private Place find(InodeId inode, NodeId lastKnown, int part, boolean mayBeNew) {
     NodeId home = lastKnown;
     for (int refusals = 1; ; refusals++) {
       try {
         NodeId asked = home;
-        return new Place(home, onceReplaced(inode, () -> regions.open(inode, asked, false)));
+        boolean makes = mayBeNew && home.equals(lastKnown);
+        return new Place(home, onceReplaced(inode, () -> regions.open(inode, asked, makes)));
       } catch (FsException e) {
         home = homeAfter(e, inode, home, part);
         if (refusals == MOST_REFUSALS) {
@@ -226,7 +230,10 @@ public final class FollowingRegions implements Regions {
       Attributes file = metadata.attributes(inode);
       NodeId to =
           metadata.recentNodes().stream()
-              .filter(node -> !file.isAt(node.id()) && node.hasRoomFor(bytes))
+              .filter(node -> !file.isAt(node.id()))
+              .filter(
+                  node ->
+                      node.hasRoomFor(file.copies().hosts().contains(node.id()) ? needed : bytes))
               .max(Comparator.comparingLong(ClusterNode::freeBytes))
               .orElseThrow(() -> full)
               .id();

@@ -8,6 +8,8 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.proto.AdoptCopy;
+import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.FileBytes;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
@@ -15,7 +17,6 @@ import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.ReadFiles;
-import io.regionfs.proto.Settle;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.rpc.RpcException;
@@ -120,6 +121,12 @@ public final class RemoteRegions implements Regions {
     var unused = caller.untilAnswered(host, call.build(), homes.options().attempt());
   }
 
+  /** Makes the copy that a former home has left at another host one of this home. */
+  public CopyAdopted adoptCopy(InodeId inode, NodeId host, long number, AdoptCopy ask) {
+    HomeCall call = copyCall(inode, number).setAdoptCopy(ask).build();
+    return caller.untilAnswered(host, call, homes.options().attempt()).getCopyAdopted();
+  }
+
   /** Gives a copy another number. Who knows only the old one cannot change the copy any more. */
   public void renumberCopy(InodeId inode, NodeId host, long number, long now) {
     HomeCall.Builder call = copyCall(inode, number).setRenumberCopy(now);
@@ -222,12 +229,10 @@ public final class RemoteRegions implements Regions {
     }
   }
 
-  /**
-   * Asks a home for a step of giving a region to this host. Returns the region's size and times.
-   */
-  public Settle handOver(InodeId inode, NodeId home, HandOver step, Duration deadline) {
+  /** Asks a home for a step of giving a region to this host. */
+  public HomeReply handOver(InodeId inode, NodeId home, HandOver step, Duration deadline) {
     HomeCall call = HomeCall.newBuilder().setInode(inode.value()).setHandOver(step).build();
-    return caller.untilAnswered(home, call, deadline).getStat();
+    return caller.untilAnswered(home, call, deadline);
   }
 
   @Override

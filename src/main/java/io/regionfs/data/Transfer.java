@@ -211,7 +211,8 @@ final class Transfer implements AutoCloseable {
 
   /** Notes what the batch has read from the slot, and returns the size word. */
   long slotRead() throws TransferException {
-    if (slot(Slot.INODE) != inode().value()) {
+    boolean isCopyNow = slot(Slot.STATE) == Slot.IS_COPY && source.target().copy() == 0;
+    if (slot(Slot.INODE) != inode().value() || isCopyNow) {
       throw new TransferException(
           Reason.REMOTE_ACCESS, "the slot of region " + inode() + " is gone");
     }

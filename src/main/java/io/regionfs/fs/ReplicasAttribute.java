@@ -35,6 +35,12 @@ final class ReplicasAttribute {
     if (wanted < 1 || wanted > Copies.MOST) {
       throw AttributeRefusal.of(Metadata.REPLICAS, Errno.EINVAL, "it can be 1, 2 or 3");
     }
+    if (wanted > 1 && attributes.type() == FileType.FILE && attributes.stripes().exist()) {
+      throw AttributeRefusal.of(
+          Metadata.REPLICAS,
+          Errno.EINVAL,
+          "a striped file cannot have copies: copy it into a directory with this attribute");
+    }
     metadata.setXattr(inode, NAME, value, flags);
     tellHome(attributes, wanted);
   }

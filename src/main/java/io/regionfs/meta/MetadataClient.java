@@ -465,6 +465,12 @@ public final class MetadataClient implements Metadata {
     return attributes(commands.send(Operations.takeHome(file, from, to, lost), file));
   }
 
+  /** Whether a node's lease is valid. That of a forgotten node is not. */
+  public boolean isAlive(NodeId id) {
+    ClusterNode node = known.find(id);
+    return node != null && node.alive();
+  }
+
   /** Has the service forget a node that has ended. EBUSY, ENOTEMPTY. */
   public void forget(NodeId node) {
     commands.send(Operation.newBuilder().setForgetNode(node.value()));

@@ -222,7 +222,8 @@ final class Operations {
                 .setInode(file.value())
                 .setFrom(from.value())
                 .setTo(to.value())
-                .setLost(lost));
+                .setLost(lost)
+                .setAdoptsCopies(true));
   }
 
   static Operation.Builder move(InodeId file, Instant ctime, NodeId from, NodeId to) {

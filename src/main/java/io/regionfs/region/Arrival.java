@@ -55,6 +55,7 @@ final class Arrival implements Runnable {
   private final RemoteRegions others;
   private final FileHomes homes;
   private volatile TakeOverProgress progress = TakeOverProgress.getDefaultInstance();
+  private volatile boolean throttled;
 
   Arrival(
       InodeId inode,
@@ -71,6 +72,11 @@ final class Arrival implements Runnable {
     this.homes = homes;
   }
 
+  /** Whether to leave room for programs from now on. */
+  void throttle(boolean now) {
+    throttled = now;
+  }
+
   TakeOverProgress progress() {
     return progress;
   }
@@ -80,8 +86,8 @@ final class Arrival implements Runnable {
     Threads.workInBackground(); // programs that use files go first
     TakeOverProgress.Builder result = TakeOverProgress.newBuilder().setFinished(true);
     try {
-      RegionStat stat = takeOver();
-      result.setSize(stat.size()).setCopied(stat.size());
+      long size = takeOver();
+      result.setSize(size).setCopied(size);
     } catch (FsException e) {
       LOG.info("region {} stays at node {}: {}", inode, from, e.getMessage());
       result.setErrno(e.errno().code()).setDetail(e.detail());
@@ -92,10 +98,14 @@ final class Arrival implements Runnable {
     progress = result.build();
   }
 
-  private RegionStat takeOver() {
+  /** Returns the size of the file. */
+  private long takeOver() {
     for (int attempt = 1; ; attempt++) {
       try {
-        return tryToTakeOver();
+        Attributes file = homes.attributes(inode);
+        return CopyArrival.isFor(file)
+            ? takeOverByCopy(file.home())
+            : tryToTakeOver(file.atHome()).size();
       } catch (FsException e) {
         if (e.errno() != Errno.ESTALE || attempt == ATTEMPTS) {
           throw e;
@@ -105,13 +115,28 @@ final class Arrival implements Runnable {
     }
   }
 
-  private RegionStat tryToTakeOver() {
+  private long takeOverByCopy(NodeId home) {
+    Throttle throttle = new Throttle();
+    return new CopyArrival(inode, ticket, memory, others, homes)
+        .run(
+            home,
+            from,
+            now -> {
+              progress = now;
+              throttle.pauseIf(throttled && now.getCopied() < now.getSize());
+            });
+  }
+
+  /**
+   * @param urgent whether programs have the file open for writing. They wait, so nothing pauses
+   */
+  private RegionStat tryToTakeOver(boolean urgent) {
     RegionStat stat = stopWrites(); // the old home has the region, so this one has none that counts
     LentRegion region = memory.makeArriving(inode);
     Outcome outcome = Outcome.STAYS;
     Attributes file;
     try {
-      copy(region, stat.size());
+      copy(region, stat.size(), urgent);
       stat = stopWrites(); // the times are final now
       new LocalRegion(region).truncate(stat.size());
       region.slot().setTimes(stat);
@@ -141,7 +166,8 @@ final class Arrival implements Runnable {
     return stat;
   }
 
-  private void copy(LentRegion region, long size) {
+  private void copy(LentRegion region, long size, boolean urgent) {
+    Throttle throttle = new Throttle();
     LocalRegion target = LocalRegion.patient(region, memory.traffic());
     target.truncate(size);
     long renewed = System.nanoTime();
@@ -166,6 +192,11 @@ final class Arrival implements Runnable {
           }
         }
         done += length;
+        boolean pauses = throttled && !urgent;
+        if (pauses) {
+          reader.finish();
+        }
+        throttle.pauseIf(pauses);
         progress = TakeOverProgress.newBuilder().setCopied(done).setSize(size).build();
         if (System.nanoTime() - renewed > RENEWAL_NANOS) {
           RegionStat unused = stopWrites();
@@ -183,7 +214,9 @@ final class Arrival implements Runnable {
 
   private RegionStat stopWrites() {
     return Messages.regionStat(
-        others.handOver(inode, from, step(HandOverStep.HAND_OVER_STEP_STOP_WRITES), STEP));
+        others
+            .handOver(inode, from, step(HandOverStep.HAND_OVER_STEP_STOP_WRITES), STEP)
+            .getStat());
   }
 
   private HandOver step(HandOverStep step) {

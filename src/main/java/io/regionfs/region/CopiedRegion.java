@@ -7,6 +7,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,6 +32,9 @@ final class CopiedRegion {
   private static final Logger LOG = LoggerFactory.getLogger(CopiedRegion.class);
   private static final int PIECE_BYTES = CopyHosts.BUFFER_BYTES;
 
+  /** Nobody uses a region with this lease before {@link #isStillHome} has asked the service. */
+  static final long UNKNOWN_LEASE = Long.MIN_VALUE;
+
   private final InodeId inode;
   private final LentRegion region;
   private final CopyHosts hosts;
@@ -38,6 +42,13 @@ final class CopiedRegion {
   private final ReentrantLock order = new ReentrantLock(true);
   private final WriteLeaseHolder writer;
   private final CopyMaker maker;
+  private final InheritedCopies inherited;
+
+  /**
+   * Their hosts keep them until the service knows that they do not count. Guarded by {@link
+   * #order}.
+   */
+  private final List<Copy> givenUp = new ArrayList<>();
 
   /** Changes while {@link #order} is held. */
   private final List<Copy> copies = new CopyOnWriteArrayList<>();
@@ -61,6 +72,13 @@ final class CopiedRegion {
     this.lease = lease;
     this.writer = new WriteLeaseHolder(inode, region, hosts, this);
     this.maker = new CopyMaker(inode, region, this, hosts);
+    this.inherited = new InheritedCopies(inode, region, this, hosts);
+  }
+
+  /** As {@link InheritedCopies#add}. To be called before anybody uses the region. */
+  void inherit(List<NodeId> counting, boolean areEqual) {
+    inherited.add(counting, areEqual);
+    everTold = true;
   }
 
   /** Another host that writes to the region and its copies itself. */
@@ -68,7 +86,7 @@ final class CopiedRegion {
     return writer;
   }
 
-  /** Makes and compares the copies. */
+  /** Makes the copies. */
   CopyMaker maker() {
     return maker;
   }
@@ -91,7 +109,9 @@ final class CopiedRegion {
   }
 
   boolean isComplete() {
-    return copies.size() == wanted - 1 && copies.stream().allMatch(Copy::isFilled);
+    return inherited.areAdopted()
+        && copies.size() == wanted - 1
+        && copies.stream().allMatch(Copy::isFilled);
   }
 
   // ---- being the home
@@ -143,6 +163,7 @@ final class CopiedRegion {
   <T> T inOrder(Supplier<T> change) {
     return ordered(
         () -> {
+          inherited.adopt();
           writer.recall();
           tell();
           return change.get();
@@ -187,6 +208,12 @@ final class CopiedRegion {
       told = true;
       everTold = true;
     }
+    dropGivenUp();
+  }
+
+  private void dropGivenUp() {
+    givenUp.forEach(copy -> hosts.dropLater(inode, copy.host(), copy.number()));
+    givenUp.clear();
   }
 
   /** Does something with each copy, and gives up those with which it fails. */
@@ -225,7 +252,7 @@ final class CopiedRegion {
       copies.remove(copy);
       told &= !copy.counts();
       copy.region().close();
-      hosts.dropLater(inode, copy.host(), copy.number());
+      givenUp.add(copy);
     }
     hosts.incomplete(inode);
   }
@@ -363,11 +390,19 @@ final class CopiedRegion {
         });
   }
 
-  /** The region is gone: nobody needs its copies. */
-  void dropAll() {
+  /**
+   * The region is gone from this host.
+   *
+   * @param deleted whether nobody needs the copies; otherwise they belong to another home
+   */
+  void close(boolean deleted) {
     order.lock();
     try {
       giveUp(List.copyOf(copies));
+      if (deleted) {
+        dropGivenUp();
+      }
+
     } finally {
       order.unlock();
     }

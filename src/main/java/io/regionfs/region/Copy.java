@@ -67,6 +67,11 @@ final class Copy {
     counts = true;
   }
 
+  /** The copy counted for a former home. It may differ where that was writing when it ended. */
+  void inherit() {
+    counts = true;
+  }
+
   /** All bytes have to be copied again. */
   void refill() {
     copied = 0;

@@ -4,6 +4,8 @@ import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.AdoptCopy;
+import io.regionfs.proto.CopyAdopted;
 import io.regionfs.threads.DaemonThreads;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -47,6 +49,20 @@ final class CopyHosts implements AutoCloseable {
     long number = newNumber();
     others.makeCopy(inode, host, number, homes.self());
     return new Copy(host, number, others.openCopy(inode, host, number));
+  }
+
+  /** A copy of a former home, and what its host says about it. */
+  record Adopted(Copy copy, CopyAdopted state) {}
+
+  /** Takes over the copy of a former home. Nobody but this home can change it then. */
+  @SuppressWarnings("MustBeClosedChecker") // closed when the copy is given up
+  Adopted adopt(InodeId inode, NodeId host, long size) {
+    long number = newNumber();
+    AdoptCopy ask = AdoptCopy.newBuilder().setHome(homes.self().value()).setSize(size).build();
+    CopyAdopted state = others.adoptCopy(inode, host, number, ask);
+    Copy copy = new Copy(host, number, others.openCopy(inode, host, number));
+    copy.inherit();
+    return new Adopted(copy, state);
   }
 
   /** Gives a copy another number. Nobody but this home can change it then. */

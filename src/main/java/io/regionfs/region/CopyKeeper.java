@@ -9,22 +9,19 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.threads.DaemonThreads;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Sees to it that regions have as many copies as they should: those of this home get new copies for
- * lost ones, and a copy here replaces a home that has ended.
+ * lost ones, and a copy here replaces a home that has ended ({@link HomeSuccession}).
  */
 public final class CopyKeeper implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(CopyKeeper.class);
@@ -39,33 +36,18 @@ public final class CopyKeeper implements AutoCloseable {
   /** Regions whose copies are looked at in one period. */
   private static final int LOOKED_AT = 20;
 
-  /**
-   * How often homes are asked whether they still have the regions of which this host has copies.
-   */
-  private static final long ASKED_NANOS = TimeUnit.SECONDS.toNanos(5);
-
-  private static final int ASKED_AT_A_TIME = 500;
-
-  /** For so long, a region that is about to move gets no copies. */
-  private static final long RESTING_NANOS = TimeUnit.SECONDS.toNanos(15);
-
   private final LentMemory memory;
   private final CopyHosts hosts;
+  private final HomeSuccession succession;
 
   /** The regions of this home that should have copies, and how many hosts should have the bytes. */
   private final Map<InodeId, Integer> wanted = new ConcurrentHashMap<>();
-
-  /** Until when regions are left without copies ({@link System#nanoTime}). */
-  private final Map<InodeId, Long> resting = new ConcurrentHashMap<>();
 
   private final ScheduledExecutorService timer =
       Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("copies"));
 
   private final ScheduledExecutorService filler =
       Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("copy-fill"));
-
-  /** Held while this host finds out whose a region is, and may become its home. */
-  private final Object replacing = new Object();
 
   @GuardedBy("this")
   private boolean started;
@@ -74,13 +56,14 @@ public final class CopyKeeper implements AutoCloseable {
   private volatile int missing;
 
   private long lease;
-  private long asked = System.nanoTime();
+
   private List<InodeId> next = List.of();
 
   /** The caller closes all arguments. */
   public CopyKeeper(LentMemory memory, RemoteRegions others, FileHomes homes) {
     this.memory = memory;
     this.hosts = new CopyHosts(others, homes);
+    this.succession = new HomeSuccession(memory, hosts);
     memory.keepCopiesBy(this);
     if (!memory.heldCopies().all().isEmpty()) {
       start();
@@ -99,7 +82,11 @@ public final class CopyKeeper implements AutoCloseable {
     }
   }
 
-  private static void logged(Runnable task) {
+  HomeSuccession succession() {
+    return succession;
+  }
+
+  static void logged(Runnable task) {
     try {
       task.run();
     } catch (FsException e) {
@@ -131,12 +118,12 @@ public final class CopyKeeper implements AutoCloseable {
     LentRegion region = memory.find(inode);
     if (number <= 1) {
       region.changes().wantCopies(false);
-      wanted.remove(inode);
-      hosts.incomplete().remove(inode);
       CopiedRegion copied = region.changes().copies();
       if (copied != null) {
+        wanted.put(inode, 1);
         copied.end();
       }
+      forget(inode);
       return;
     }
     keepLater(inode, number);
@@ -155,8 +142,10 @@ public final class CopyKeeper implements AutoCloseable {
   /** As {@link #keep} with more than one host, but returns at once. */
   void keepLater(InodeId inode, int number) {
     memory.find(inode).changes().wantCopies(true);
-    wanted.put(inode, number);
-    hosts.incomplete(inode);
+    synchronized (this) {
+      wanted.put(inode, number);
+      hosts.incomplete(inode);
+    }
     start();
   }
 
@@ -164,18 +153,39 @@ public final class CopyKeeper implements AutoCloseable {
     for (InodeId inode : List.copyOf(hosts.incomplete())) {
       logged(() -> complete(inode));
     }
-    missing = hosts.incomplete().size();
-    if (hosts.homes().lease() >= 0 && System.nanoTime() - asked > ASKED_NANOS) {
-      replaceAllLost(); // not by the timer, which a home that does not answer would keep waiting
-      asked = System.nanoTime();
+    missing = repairs().regions();
+    succession.replaceAllLost(); // not by the timer, which a silent home would keep waiting
+  }
+
+  /** What is left to do until all regions of this home have their copies. */
+  CopyRepairs repairs() {
+    int regions = 0;
+    long bytes = 0;
+    for (InodeId inode : hosts.incomplete()) {
+      LentRegion region = memory.findOrNull(inode);
+      CopiedRegion copied = region == null ? null : region.changes().copies();
+      List<Copy> copies = copied == null ? List.of() : copied.copies();
+      int needed = wanted.getOrDefault(inode, 1) - 1;
+      if (region != null && copies.stream().filter(Copy::isFilled).count() < needed) {
+        long size = region.slot().size();
+        long done = copies.stream().mapToLong(one -> one.isFilled() ? size : one.copied()).sum();
+        regions++;
+        bytes += Math.max(0, needed * size - done);
+      }
     }
+    return new CopyRepairs(regions, bytes);
   }
 
   private void complete(InodeId inode) {
     LentRegion region = memory.findOrNull(inode);
     Integer number = wanted.get(inode);
     if (region == null || number == null) {
-      forget(inode);
+      forgetIfGone(inode);
+      return;
+    }
+    checkHome(inode);
+    if (number <= 1) {
+      keep(inode, number);
       return;
     }
     CopiedRegion copied = begun(inode, region, number);
@@ -192,11 +202,6 @@ public final class CopyKeeper implements AutoCloseable {
 
   /** Null if the region cannot have copies now. */
   private @Nullable CopiedRegion begun(InodeId inode, LentRegion region, int number) {
-    Long until = resting.get(inode);
-    if (until != null && System.nanoTime() - until < 0) {
-      return null;
-    }
-    resting.remove(inode);
     synchronized (region) {
       CopiedRegion known = region.changes().copies();
       if (known != null) {
@@ -215,28 +220,55 @@ public final class CopyKeeper implements AutoCloseable {
     }
   }
 
+  /** The region may have come back since the caller has missed it. */
+  private synchronized void forgetIfGone(InodeId inode) {
+    if (memory.findOrNull(inode) == null || !wanted.containsKey(inode)) {
+      forget(inode);
+    }
+  }
+
   private void forget(InodeId inode) {
     wanted.remove(inode);
     hosts.incomplete().remove(inode);
   }
 
-  /** Ends the copies of a region that is about to move. It gets new ones if it stays. */
-  void rest(InodeId inode) {
-    if (wanted.containsKey(inode)) {
-      resting.put(inode, System.nanoTime() + RESTING_NANOS);
-      LentRegion region = memory.findOrNull(inode);
-      CopiedRegion copied = region == null ? null : region.changes().copies();
-      if (copied != null) {
-        copied.end();
-      }
-      hosts.incomplete(inode);
+  /** The copies of a region that is about to move, or one of whose copies is. */
+  CopiedRegion forMove(InodeId inode, int number) {
+    keepLater(inode, number);
+    LentRegion region = memory.find(inode);
+    CopiedRegion copied = begun(inode, region, number);
+    if (copied == null) {
+      throw region.slot().isDirect()
+          ? RegionTransit.usedByKernel()
+          : new FsException(Errno.EAGAIN, "region " + inode + " cannot get copies now");
     }
+    return copied;
   }
 
-  /** The region is gone from here. */
-  void dropped(CopiedRegion copied) {
+  /**
+   * Takes over the copies that count, because this process has become the home of a region. Nobody
+   * can use the region before.
+   *
+   * @param equal as in {@link InheritedCopies#add}
+   * @param publish lets others find the region
+   */
+  void inherit(LentRegion region, Attributes file, boolean equal, Runnable publish) {
+    InodeId inode = file.inode();
+    int number = Math.max(1, file.copies().wanted());
+    CopiedRegion copied =
+        new CopiedRegion(inode, region, hosts, number, CopiedRegion.UNKNOWN_LEASE);
+    copied.inherit(file.copies().hosts(), equal);
+    region.changes().copies(copied);
+    region.transit().resumeWithCopies(copied::isChangedByThisThread);
+    publish.run();
+    keepLater(inode, number);
+    logged(() -> checkHome(inode));
+  }
+
+  /** As {@link CopiedRegion#close}, but returns at once. */
+  void dropped(CopiedRegion copied, boolean deleted) {
     if (!filler.isShutdown()) {
-      filler.execute(() -> logged(copied::dropAll));
+      filler.execute(() -> logged(() -> copied.close(deleted)));
     }
   }
 
@@ -247,11 +279,11 @@ public final class CopyKeeper implements AutoCloseable {
     if (copied == null) {
       return CopiesChecked.getDefaultInstance();
     }
-    int different = copied.maker().compare(from, COMPARED_BYTES);
+    int different = new CopyComparison(inode, region, copied, hosts).compare(from, COMPARED_BYTES);
     long next = from + COMPARED_BYTES;
     return CopiesChecked.newBuilder()
         .setNext(next < region.slot().size() ? next : 0)
-        .setComplete((int) copied.copies().stream().filter(Copy::counts).count())
+        .setComplete((int) copied.copies().stream().filter(Copy::isFilled).count())
         .setDifferent(different)
         .build();
   }
@@ -276,7 +308,7 @@ public final class CopyKeeper implements AutoCloseable {
       lease = now;
     }
     if (now >= 0) {
-      replaceHomes();
+      succession.replaceEnded();
       checkSome();
     }
   }
@@ -284,10 +316,9 @@ public final class CopyKeeper implements AutoCloseable {
   private void checkHome(InodeId inode) {
     LentRegion region = memory.findOrNull(inode);
     CopiedRegion copied = region == null ? null : region.changes().copies();
-    if (copied != null && !copied.isStillHome()) {
+    if (region != null && copied != null && !copied.isStillHome()) {
       LOG.info("another host has replaced this one as the home of region {}", inode);
-      forget(inode);
-      memory.drop(inode);
+      memory.abandon(inode, region);
     }
   }
 
@@ -305,138 +336,6 @@ public final class CopyKeeper implements AutoCloseable {
       }
     }
     next = next.subList(count, next.size());
-  }
-
-  // ---- copies of other homes' regions
-
-  /** Becomes the home of regions whose home has ended, and drops copies that nobody needs. */
-  private void replaceHomes() {
-    Map<NodeId, Boolean> alive = new HashMap<>();
-    memory
-        .heldCopies()
-        .all()
-        .forEach(
-            (inode, held) -> {
-              if (held.home().equals(NodeId.NONE)
-                  || memory.heldCopies().isReplacingHome(inode)
-                  || !alive.computeIfAbsent(held.home(), hosts.homes()::isAlive)) {
-                logged(() -> replaceHome(inode, held.home(), false));
-              }
-            });
-  }
-
-  /**
-   * A host may have started again without the memory that it had, as after a loss of power, before
-   * this one could replace it as the home of all regions.
-   */
-  private void replaceAllLost() {
-    Map<NodeId, List<InodeId>> byHome = new HashMap<>();
-    memory
-        .heldCopies()
-        .all()
-        .forEach(
-            (inode, held) -> {
-              if (!held.home().equals(NodeId.NONE)) {
-                byHome.computeIfAbsent(held.home(), home -> new ArrayList<>()).add(inode);
-              }
-            });
-    byHome.forEach(
-        (home, inodes) -> {
-          for (int from = 0; from < inodes.size() && hosts.homes().isAlive(home); ) {
-            int to = Math.min(from + ASKED_AT_A_TIME, inodes.size());
-            List<InodeId> some = inodes.subList(from, to);
-            logged(() -> replaceLost(some, home));
-            from = to;
-          }
-        });
-  }
-
-  /** As {@link io.regionfs.data.Regions#replaceLost}. */
-  void replaceLost(InodeId inode) {
-    HeldCopies.Held held = memory.heldCopies().all().get(inode);
-    if (held != null && !held.home().equals(NodeId.NONE)) {
-      replaceLost(List.of(inode), held.home());
-    }
-  }
-
-  private void replaceLost(List<InodeId> copies, NodeId home) {
-    for (InodeId inode : hosts.missing(copies, home)) {
-      logged(() -> replaceHome(inode, home, true));
-    }
-  }
-
-  /**
-   * Finds out what has become of the region.
-   *
-   * @param ask the metadata service for the file's attributes
-   */
-  private void findHome(InodeId inode, Function<InodeId, Attributes> ask) {
-    Attributes file;
-    try {
-      file = ask.apply(inode);
-    } catch (FsException e) {
-      if (e.errno() == Errno.ENOENT) {
-        memory.heldCopies().drop(inode);
-      }
-      throw e;
-    }
-    NodeId self = hosts.homes().self();
-    if (file.home().equals(self)) {
-      becomeHome(inode, file);
-    } else if (file.copies().hosts().contains(self)) {
-      memory.heldCopies().belongsTo(inode, file.home());
-    } else {
-      memory.heldCopies().drop(inode);
-    }
-  }
-
-  /**
-   * Tries to become the home of a region, or finds out first whose it is if that is not known.
-   *
-   * @param home as this host has it; nothing is done if another thread has found out more since
-   * @param lost the home is alive, and does not have the region
-   */
-  private void replaceHome(InodeId inode, NodeId home, boolean lost) {
-    synchronized (replacing) {
-      HeldCopies.Held held = memory.heldCopies().all().get(inode);
-      if (held == null || !held.home().equals(home)) {
-        return;
-      }
-      if (home.equals(NodeId.NONE)) {
-        findHome(inode, hosts.homes()::attributes); // a former process had the copy
-      } else if (memory.heldCopies().isReplacingHome(inode)) {
-        findHome(inode, hosts.homes()::touch); // an answer was lost
-      } else {
-        replace(inode, home, lost);
-      }
-    }
-  }
-
-  private void replace(InodeId inode, NodeId home, boolean lost) {
-    memory.heldCopies().replacesHome(inode);
-    Attributes file;
-    try {
-      file = hosts.homes().takeHome(inode, home, lost);
-    } catch (FsException e) {
-      switch (e.errno()) {
-        // This host is the home if the answer to an earlier request was lost.
-        case ESTALE, ENOENT -> findHome(inode, hosts.homes()::touch);
-        case EBUSY, ENXIO -> memory.heldCopies().replacesNoHome(inode);
-        default -> LOG.debug("whose region {} is will be known soon", inode);
-      }
-      throw e;
-    }
-    LOG.info("this host has replaced node {} as the home of region {}", home, inode);
-    becomeHome(inode, file);
-  }
-
-  private void becomeHome(InodeId inode, Attributes file) {
-    int number = file.copies().wanted();
-    memory.replaceHome(inode, file.ctime(), number > 1);
-    if (number > 1) {
-      wanted.put(inode, number);
-      hosts.incomplete(inode);
-    }
   }
 
   @Override

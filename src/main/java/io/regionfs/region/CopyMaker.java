@@ -1,30 +1,42 @@
 package io.regionfs.region;
 
-import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.posix.Memory;
-import java.util.Arrays;
+import io.regionfs.proto.TakeOverProgress;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Makes the copies of a region, and compares them, while others go on changing the region. */
+/** Makes the copies of a region while others go on changing the region. */
 final class CopyMaker {
   private static final Logger LOG = LoggerFactory.getLogger(CopyMaker.class);
   private static final int PIECE_BYTES = CopyHosts.BUFFER_BYTES;
+
+  /** A host that takes over the region asks for its next step more often than this. */
+  private static final long MOVING_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  /** How long one of these steps copies. It occupies a thread that serves other hosts' writes. */
+  private static final long STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private final InodeId inode;
   private final LentRegion region;
   private final CopiedRegion copied;
   private final CopyHosts hosts;
+
+  /**
+   * Until then, a move needs one copy more than the region should have ({@link System#nanoTime}).
+   */
+  private volatile long movingUntil = System.nanoTime();
 
   CopyMaker(InodeId inode, LentRegion region, CopiedRegion copied, CopyHosts hosts) {
     this.inode = inode;
@@ -37,103 +49,188 @@ final class CopyMaker {
    * Makes the copies that are missing, and ends those that are too many. Others go on changing the
    * region meanwhile.
    *
-   * @return false if no host has room for a copy
+   * @return false if this has to be tried again later, for example because no host has room
    */
   boolean complete() {
     while (copied.isInUse() && !copied.isComplete()) {
-      Copy copy = beginOrEnd();
-      if (copy == null) {
+      Copy copy = isMoving() ? null : beginOrEnd();
+      if (copy == null || !fill(copy)) {
         return copied.isComplete();
       }
-      fill(copy);
     }
     return true;
+  }
+
+  private boolean isMoving() {
+    return System.nanoTime() - movingUntil < 0;
   }
 
   /** Returns a copy that has to be filled, or null if there is none. */
   private @Nullable Copy beginOrEnd() {
     return copied.inOrder(
         () -> {
-          List<Copy> copies = copied.copies();
-          int wanted = copied.wanted() - 1;
-          if (copies.size() > wanted) {
-            copied.giveUp(List.copyOf(copies.subList(wanted, copies.size())));
-            copied.tell();
-          }
-          for (Copy copy : copies) {
-            if (!copy.isFilled()) {
-              return copy;
-            }
-          }
-          return copies.size() < wanted ? begin() : null;
+          endSurplus();
+          Copy copy = unfilled();
+          return copy == null && copied.copies().size() < copied.wanted() - 1 ? begin() : copy;
         });
   }
 
-  @SuppressWarnings("MustBeClosedChecker") // closed when the copy is given up
+  /** Ends the newest copies if there are too many. The caller holds the order of changes. */
+  void endSurplus() {
+    List<Copy> copies = copied.copies();
+    int wanted = copied.wanted() - 1;
+    if (copies.size() > wanted && !isMoving()) {
+      copied.giveUp(List.copyOf(copies.subList(wanted, copies.size())));
+      copied.tell();
+    }
+  }
+
+  private @Nullable Copy unfilled() {
+    return copied.copies().stream().filter(copy -> !copy.isFilled()).findFirst().orElse(null);
+  }
+
+  private @Nullable Copy copyAt(NodeId host) {
+    return copied.copies().stream().filter(copy -> copy.host().equals(host)).findAny().orElse(null);
+  }
+
   private @Nullable Copy begin() {
     Set<NodeId> taken = new HashSet<>();
     copied.copies().forEach(copy -> taken.add(copy.host()));
-    NodeId host = hosts.homes().placeForCopy(taken);
-    if (host == null) {
-      return null;
-    }
-    Copy copy;
-    try {
-      copy = hosts.make(inode, host);
-    } catch (FsException e) {
-      if (e.errno() == Errno.EINTR) {
-        throw e;
+    while (true) {
+      NodeId host = hosts.homes().placeForCopy(region.slot().allocatedBytes(), taken);
+      if (host == null) {
+        return null;
       }
-      LOG.info("node {} does not make a copy of region {} now: {}", host, inode, e.getMessage());
-      return null; // tried again soon, perhaps at another host
+      try {
+        return beginAt(host);
+      } catch (FsException e) {
+        if (e.errno() == Errno.EINTR) {
+          throw e;
+        }
+        LOG.debug("node {} makes no copy of region {} now: {}", host, inode, e.getMessage());
+        if (e.errno() != Errno.ENOSPC) {
+          return null; // writers have waited long enough
+        }
+        taken.add(host);
+      }
     }
+  }
+
+  private Copy beginAt(NodeId host) {
+    Copy copy = hosts.make(inode, host);
     copied.copies().add(copy);
+    hosts.incomplete(inode);
     return copy;
   }
 
-  private void fill(Copy copy) {
-    hosts.withBuffer(
-        buffer -> {
-          boolean more = true;
-          while (more) {
-            more = copied.inOrder(() -> copied.copies().contains(copy) && fillPiece(copy, buffer));
+  /** Returns false if the copy was given up. */
+  private boolean fill(Copy copy) {
+    Throttle throttle = new Throttle();
+    while (!copy.isFilled() && copied.copies().contains(copy)) {
+      copied.inOrder(() -> fillPiece(copy));
+      throttle.pauseIf(copy.copied() < region.slot().size());
+    }
+
+    return copy.isFilled();
+  }
+
+  /**
+   * Gives more of a copy to a host that takes over the region, or one of its copies. It is finished
+   * when all copies are equal.
+   */
+  TakeOverProgress fillFor(NodeId host) {
+    long start = System.nanoTime();
+    movingUntil = start + MOVING_NANOS;
+    try {
+      Copy its =
+          copied.inOrder(() -> Objects.requireNonNullElseGet(copyAt(host), () -> beginAt(host)));
+      Copy next = unfilled();
+      for (; next != null && System.nanoTime() - start < STEP_NANOS; next = unfilled()) {
+        Copy copy = next;
+        copied.inOrder(() -> fillPiece(copy));
+      }
+      if (copyAt(host) == null) {
+        throw new FsException(
+            Errno.ENOSPC, "the other host has no room for it, or does not answer");
+      }
+      return TakeOverProgress.newBuilder()
+          .setCopied(its.copied())
+          .setSize(region.slot().size())
+          .setFinished(next == null)
+          .build();
+    } catch (FsException e) {
+      movingUntil = start;
+      throw e;
+    }
+  }
+
+  /**
+   * Checks that {@link #fillFor} is still finished. The caller holds the order of changes.
+   *
+   * @throws FsException ESTALE if not
+   */
+  void requireFilledFor(NodeId host) {
+    if (copyAt(host) == null || unfilled() != null) {
+      throw new FsException(Errno.ESTALE, "the file's copies have changed meanwhile");
+    }
+  }
+
+  /** Ends the copy at one host, after {@link #fillFor} another. */
+  void replace(NodeId from, NodeId to) {
+    copied.inOrder(
+        () -> {
+          requireFilledFor(to);
+          Copy old = copyAt(from);
+          if (old != null) {
+            copied.giveUp(List.of(old));
+            copied.tell();
           }
+          movingUntil = System.nanoTime();
         });
   }
 
-  /** Copies one piece. Returns whether the copy needs more; if not, it counts. */
-  private boolean fillPiece(Copy copy, TransferBuffer buffer) {
-    long from = region.nextData(copy.copied());
-    if (from >= 0) {
-      int bytes = (int) Math.min(PIECE_BYTES, region.slot().size() - from);
-      region.read(from, bytes, buffer, (address, length) -> copyInto(buffer, address, length));
-      copied.at(List.of(copy), one -> one.write(from, buffer, 0, bytes));
-      copy.copied(from + bytes);
-      return true;
+  /** Copies one piece. After the last one, the copy counts. */
+  private void fillPiece(Copy copy) {
+    if (copy.isFilled() || !copied.copies().contains(copy)) {
+      return;
     }
+    long size = region.slot().size();
+    long data = region.nextData(copy.copied());
+    long hole = (data < 0 ? size : data) - copy.copied();
+    if (copy.counts() && hole > 0) { // it was not empty at the beginning
+      copied.at(List.of(copy), one -> one.allocate(FallocateMode.PUNCH_HOLE, copy.copied(), hole));
+    }
+    if (data >= 0) {
+      long end = Math.min(data + PIECE_BYTES, region.seek(data, true));
+      copied.at(List.of(copy), one -> send(one, data, end));
+      copy.copied(end);
+    } else {
+      finish(copy, size);
+    }
+  }
+
+  private void finish(Copy copy, long size) {
     copied.at(
         List.of(copy),
         one -> {
-          one.truncate(region.slot().size());
+          one.truncate(size);
           var unused = one.finalStat();
           one.setModified(region.slot().stat().mtime());
         });
     if (copied.copies().contains(copy)) {
       copied.completed(copy);
     }
-    return false;
   }
 
-  /** Gives all copies a range of what is here. The caller holds the order of changes. */
-  void repeat(long from, long to) {
+  /** Gives a copy a range of what is here. The caller holds the order of changes. */
+  void send(Region copy, long from, long to) {
     long end = Math.min(to, region.slot().size());
     hosts.withBuffer(
         buffer -> {
-          for (long done = from; done < end; done += PIECE_BYTES) {
-            long at = done;
+          for (long at = from; at < end; at += PIECE_BYTES) {
             int bytes = (int) Math.min(PIECE_BYTES, end - at);
             region.read(at, bytes, buffer, (address, length) -> copyInto(buffer, address, length));
-            copied.atCopies(copy -> copy.write(at, buffer, 0, bytes));
+            copy.write(at, buffer, 0, bytes);
           }
         });
   }
@@ -159,69 +256,5 @@ final class CopyMaker {
           }
           copied.atCopies(Region::finalStat); // also gives back memory that was ahead of writes
         });
-  }
-
-  /**
-   * Compares a part of the copies that count with the bytes here, while others go on changing the
-   * region. A copy that differs is given up, so that it is made anew.
-   *
-   * @return how many differed
-   */
-  int compare(long from, long length) {
-    Set<Copy> different = new HashSet<>();
-    hosts.withBuffer(
-        buffer -> {
-          long[] at = {from};
-          while (at[0] < from + length
-              && copied.inOrder(() -> comparePiece(at, buffer, different))) {
-            at[0] += PIECE_BYTES;
-          }
-        });
-    copied.inOrder(
-        () -> {
-          different.retainAll(copied.copies());
-          if (!different.isEmpty()) {
-            LOG.error("region {} differs from copies at other hosts; they are made anew", inode);
-            copied.giveUp(List.copyOf(different));
-            copied.tell();
-          }
-        });
-    return different.size();
-  }
-
-  /** Returns whether there is more to compare. */
-  private boolean comparePiece(long[] at, TransferBuffer buffer, Set<Copy> different) {
-    byte[] here = bytes(at[0], buffer, region::read);
-    for (Copy copy : copied.copies()) {
-      if (copy.isFilled() && !different.contains(copy)) {
-        copied.at(
-            List.of(copy),
-            one -> {
-              boolean equal = Arrays.equals(here, bytes(at[0], buffer, one::read));
-              if (!equal || one.stat().size() != region.slot().size()) {
-                different.add(copy);
-              }
-            });
-      }
-    }
-    return here.length == PIECE_BYTES;
-  }
-
-  /** The read of a region. */
-  private interface Read {
-    void read(long offset, int length, TransferBuffer staging, ReadSink sink);
-  }
-
-  private static byte[] bytes(long offset, TransferBuffer buffer, Read from) {
-    byte[][] read = {new byte[0]};
-    from.read(
-        offset,
-        PIECE_BYTES,
-        buffer,
-        (address, length) -> {
-          read[0] = new byte[length];
-          Memory.get(address, read[0], 0, length);
-        });
-    return read[0];
   }
 }

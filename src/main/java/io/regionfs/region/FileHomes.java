@@ -16,7 +16,8 @@ public interface FileHomes {
   Attributes attributes(InodeId file);
 
   /**
-   * Gives a file another home. The present one is this node.
+   * Gives a file another home. The present one is this node. If the new home has a copy, this node
+   * has one afterwards.
    *
    * @param ctime of the file as the service has it. ESTALE if it is another
    */
@@ -45,7 +46,7 @@ public interface FileHomes {
   void setCopies(InodeId file, List<NodeId> copies);
 
   /**
-   * Makes this node the home of a file of which it has a copy.
+   * Makes this node the home of a file of which it has a copy. The other copies go on counting.
    *
    * @param from the present home, which has ended
    * @param lost the home is alive, and does not have the file's bytes
@@ -53,6 +54,6 @@ public interface FileHomes {
    */
   Attributes takeHome(InodeId file, NodeId from, boolean lost);
 
-  /** The emptiest of the other living nodes that have room; null if there is none. */
-  @Nullable NodeId placeForCopy(Set<NodeId> except);
+  /** The emptiest of the other living nodes that have room for the bytes; null if there is none. */
+  @Nullable NodeId placeForCopy(long bytes, Set<NodeId> except);
 }

@@ -5,6 +5,8 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.RegionStat;
+import io.regionfs.proto.CopyAdopted;
 import java.time.InstantSource;
 import java.util.Map;
 import java.util.Set;
@@ -15,6 +17,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The copies that this host has of regions of other homes. Only the home of a region reaches its
  * copy, because it knows the copy's number. The memory of copies counts for no quota.
+ *
+ * <p>What a thread has found out about a copy may be old when it acts. So it passes the {@link
+ * Held} that it saw before it asked, and nothing happens if a home has made or adopted the copy
+ * since.
  */
 final class HeldCopies {
   private final SlotTable slots;
@@ -28,8 +34,13 @@ final class HeldCopies {
    *
    * @param home of the region; {@link NodeId#NONE} if a former process had the copy, so that it is
    *     not known
+   * @param number of the copy when this home made or adopted it
    */
-  record Held(LentRegion region, NodeId home) {}
+  record Held(LentRegion region, NodeId home, long number) {
+    Held(LentRegion region, NodeId home) {
+      this(region, home, region.slot().copyNumber());
+    }
+  }
 
   HeldCopies(SlotTable slots, RegionContext host, InstantSource clock) {
     this.slots = slots;
@@ -49,7 +60,7 @@ final class HeldCopies {
   }
 
   /** Begins an empty copy. Earlier ones of the same region are dropped. */
-  void make(InodeId inode, long number, NodeId home) {
+  synchronized void make(InodeId inode, long number, NodeId home) {
     drop(inode);
     RegionSlot slot = slots.occupy(inode, clock.instant());
     slot.setCopyNumber(number);
@@ -70,9 +81,52 @@ final class HeldCopies {
     }
   }
 
+  /**
+   * Gives a copy to a new home. Former homes, and hosts with their write leases, cannot change it
+   * any more.
+   */
+  synchronized CopyAdopted adopt(InodeId inode, long number, NodeId home, long size) {
+    Held held = copies.get(inode);
+    if (held == null) {
+      throw new FsException(Errno.EIO, "there is no copy of region " + inode);
+    }
+    if (isReplacingHome(inode)) {
+      throw new FsException(Errno.EAGAIN, "this host may be the home of region " + inode);
+    }
+    LentRegion region = held.region;
+    KnownAppends appends = region.changes().appends();
+    synchronized (appends) {
+      if (region.slot().copyNumber() != number) { // else the call was repeated
+        renumber(inode, region.slot().copyNumber(), number);
+        copies.put(inode, new Held(region, home));
+        if (region.slot().size() > size) {
+          region.shape().truncate(size);
+        }
+      }
+      long kept = region.slot().size();
+      return CopyAdopted.newBuilder().setSize(kept).addAllAppends(appends.keepBelow(kept)).build();
+    }
+  }
+
+  /** Makes a copy of a region whose home this host was until now. Nobody can use the region. */
+  synchronized void keep(LentRegion former) {
+    RegionSlot slot = former.slot();
+    former.handOn();
+    slot.setCopyNumber(0);
+    slot.setState(Slot.IS_COPY);
+    recover(slot, former.changes().appends());
+  }
+
   /** Takes over the copy of a former process. */
   void recover(RegionSlot slot) {
-    LentRegion region = new LentRegion(slot.inode(), slot, host, clock);
+    recover(slot, new KnownAppends());
+  }
+
+  private void recover(RegionSlot slot, KnownAppends appends) {
+    if (slot.isDirect()) {
+      slot.sizeWord().beginEpoch(Long.MAX_VALUE, false); // it was marked so while the region moved
+    }
+    LentRegion region = new LentRegion(slot.inode(), slot, host, clock, appends);
     recoverMemory(region, slot.inode());
     copies.put(slot.inode(), new Held(region, NodeId.NONE));
   }
@@ -83,9 +137,16 @@ final class HeldCopies {
     }
   }
 
-  void belongsTo(InodeId inode, NodeId home) {
+  synchronized void belongsTo(InodeId inode, Held seen, NodeId home) {
     replacesNoHome(inode);
-    copies.computeIfPresent(inode, (id, held) -> new Held(held.region, home));
+    copies.replace(inode, seen, new Held(seen.region, home));
+  }
+
+  synchronized void setTimes(InodeId inode, RegionStat stat) {
+    Held held = copies.get(inode);
+    if (held != null) {
+      held.region.slot().setTimes(stat);
+    }
   }
 
   boolean has(InodeId inode) {
@@ -102,7 +163,13 @@ final class HeldCopies {
     return copies;
   }
 
-  void drop(InodeId inode) {
+  synchronized void drop(InodeId inode, Held seen) {
+    if (seen.equals(copies.get(inode))) {
+      drop(inode);
+    }
+  }
+
+  synchronized void drop(InodeId inode) {
     replacesNoHome(inode);
     Held held = copies.remove(inode);
     if (held != null) {
@@ -111,7 +178,7 @@ final class HeldCopies {
   }
 
   /** Drops a copy with this number, if there is one. */
-  void drop(InodeId inode, long number) {
+  synchronized void drop(InodeId inode, long number) {
     Held held = copies.get(inode);
     if (held != null && held.region.slot().copyNumber() == number) {
       drop(inode);
@@ -121,9 +188,15 @@ final class HeldCopies {
   /**
    * This host asks to become the home of a region. From now on, hosts that come here for the region
    * have to wait until it is known whose it is.
+   *
+   * @return false if the copy is not what it was
    */
-  void replacesHome(InodeId inode) {
+  synchronized boolean replacesHome(InodeId inode, Held seen) {
+    if (!seen.equals(copies.get(inode))) {
+      return false;
+    }
     replacing.add(inode);
+    return true;
   }
 
   void replacesNoHome(InodeId inode) {
@@ -140,7 +213,7 @@ final class HeldCopies {
    * @param context of the new region
    * @return null if there is no copy
    */
-  @Nullable LentRegion replaceHome(InodeId inode, RegionContext context) {
+  synchronized @Nullable LentRegion replaceHome(InodeId inode, RegionContext context) {
     Held held = copies.remove(inode);
     if (held == null) {
       return null;
@@ -152,12 +225,14 @@ final class HeldCopies {
         held.region.handOn();
       }
       slot.shrinkTo(Long.MAX_VALUE);
+      slot.setWantsCopies(true); // there is no written range
+      slot.setState(Slot.HAS_COPIES);
       LentRegion region = new LentRegion(inode, slot, context, clock, appends);
       recoverMemory(region, inode);
-      slot.setState(Slot.ALONE);
       return region;
     } catch (FsException e) {
-      recover(slot); // tried again soon
+      slot.setState(Slot.IS_COPY);
+      recover(slot, appends); // tried again soon
       throw e;
     }
   }

@@ -12,6 +12,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
+import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.Append;
@@ -30,6 +31,7 @@ import org.jspecify.annotations.Nullable;
 /** Carries out the calls of other hosts. Failures are {@link FsException}. */
 final class HomeCalls {
   private static final int MOST_BYTES_OF_FILES = 1 << 20;
+  private static final int MOST_REMAINING = 1000;
 
   private final LentMemory memory;
   private final HomeCopies copies;
@@ -135,6 +137,9 @@ final class HomeCalls {
         memory.heldCopies().renumber(inode, call.getCopy(), call.getRenumberCopy());
         return HomeReplies.DONE;
       }
+      case ADOPT_COPY -> {
+        return adoptCopy(inode, call.getCopy(), call.getAdoptCopy());
+      }
       case KEEP_COPIES -> {
         memory.keepCopies(inode, NodeId.NONE, call.getKeepCopies());
         return HomeReplies.DONE;
@@ -156,7 +161,7 @@ final class HomeCalls {
       }
       case TAKE_NO_FILES -> {
         memory.takeNoFiles(call.getTakeNoFiles());
-        return HomeReplies.DONE;
+        return HomeReplies.remaining(memory.someFiles(MOST_REMAINING));
       }
       case TAKE_OVER -> {
         return moves().takeOver(inode, call.getTakeOver());
@@ -168,6 +173,13 @@ final class HomeCalls {
         return answer(call, inode, find(call));
       }
     }
+  }
+
+  private Reply adoptCopy(InodeId inode, long number, AdoptCopy ask) {
+    OffsetChecks.checkSize(ask.getSize());
+    NodeId home = new NodeId(ask.getHome());
+    memory.keeper().requireHome(inode, home);
+    return HomeReplies.adopted(memory.heldCopies().adopt(inode, number, home, ask.getSize()));
   }
 
   /** The region, or the copy of it that the call names. */

@@ -9,6 +9,7 @@ import io.regionfs.proto.AllowancesChecked;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.Attached;
 import io.regionfs.proto.CopiesChecked;
+import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.Exposures;
 import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.HomeReply;
@@ -119,6 +120,16 @@ final class HomeReplies {
     return reply(HomeReply.newBuilder().setMissing(InodeList.newBuilder().addAllInodes(inodes)));
   }
 
+  static Reply remaining(List<InodeId> files) {
+    InodeList.Builder list = InodeList.newBuilder();
+    files.forEach(file -> list.addInodes(file.value()));
+    return reply(HomeReply.newBuilder().setRemaining(list));
+  }
+
+  static Reply adopted(CopyAdopted copy) {
+    return reply(HomeReply.newBuilder().setCopyAdopted(copy));
+  }
+
   static Reply offset(long offset) {
     return reply(HomeReply.newBuilder().setOffset(offset));
   }
@@ -177,7 +188,7 @@ final class HomeReplies {
         report
             .addCopiesBuilder()
             .setNode(copy.host().value())
-            .setComplete(copy.counts())
+            .setComplete(copy.isFilled())
             .setCopied(copy.copied());
       }
     }

@@ -1,6 +1,8 @@
 package io.regionfs.region;
 
+import io.regionfs.proto.KnownAppend;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -16,6 +18,17 @@ final class KnownAppends {
 
   synchronized @Nullable Long find(long id) {
     return offsets == null ? null : offsets.get(id);
+  }
+
+  /** Forgets those that a file of this size does not have, and returns the others. */
+  synchronized List<KnownAppend> keepBelow(long size) {
+    if (offsets == null) {
+      return List.of();
+    }
+    offsets.values().removeIf(offset -> offset >= size);
+    return offsets.entrySet().stream()
+        .map(one -> KnownAppend.newBuilder().setId(one.getKey()).setOffset(one.getValue()).build())
+        .toList();
   }
 
   synchronized boolean isEmpty() {

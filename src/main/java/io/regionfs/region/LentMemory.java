@@ -7,6 +7,7 @@ import io.regionfs.data.Regions;
 import io.regionfs.data.Slot;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.meta.AllowanceService;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -22,7 +23,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
 import java.util.HashSet;
 import java.util.List;
@@ -32,6 +32,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.function.IntFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +45,7 @@ import org.slf4j.LoggerFactory;
  *
  * <ol>
  *   <li>the region's turn to append ({@link AppendLock})
+ *   <li>the monitor of {@link HeldCopies}, while a region becomes a copy or the other way round
  *   <li>the region's lock
  *   <li>the lock of {@link MappedChunks}, {@link Exposures}, {@link SlotTable} or {@link
  *       LoopbackAtomics}, never two of them
@@ -237,57 +239,9 @@ public final class LentMemory implements Regions {
     return Set.copyOf(stillUsed);
   }
 
-  /**
-   * Finds out which regions belong here that a former process was giving to another home, or taking
-   * over, when it ended, and those that a copy may have replaced since. Until then nobody can use
-   * them. Those that should have copies get them again.
-   */
+  /** As {@link RegionRecovery#settle}, for all regions. To be called once, before they are used. */
   public void settleMoves(FileHomes homes) {
-    regions.forEach(
-        (inode, region) -> {
-          if (region.slot().state() == Slot.ALONE) {
-            if (region.slot().wantsCopies()) {
-              keepCopiesAgain(inode, homes);
-            }
-          } else if (!settle(inode, region, homes)) {
-            drop(inode);
-          }
-        });
-  }
-
-  /** Returns false if the region belongs to another home by now, or is gone. */
-  private boolean settle(InodeId inode, LentRegion region, FileHomes homes) {
-    if (!RegionMoves.isHere(inode, homes)) {
-      return false;
-    }
-    try {
-      if (region.slot().state() == Slot.HAS_COPIES) {
-        homes.setCopies(inode, List.of()); // they miss what is written from now on
-      }
-      keepCopiesAgain(inode, homes);
-      region.transit().resume();
-      return true;
-    } catch (FsException e) {
-      if (e.errno() == Errno.ESTALE || e.errno() == Errno.ENOENT) {
-        return false;
-      }
-      throw e;
-    }
-  }
-
-  private void keepCopiesAgain(InodeId inode, FileHomes homes) {
-    CopyKeeper keeper = copies;
-    try {
-      int wanted = homes.attributes(inode).copies().wanted();
-      if (wanted > 1 && keeper != null) {
-        keeper.keepLater(inode, wanted);
-      }
-    } catch (FsException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-      LOG.debug("region {} gets no copies: its file is gone, or not known yet", inode);
-    }
+    regions.forEach(new RegionRecovery(this, homes)::settle);
   }
 
   /** Whether any program of this host has the file open or mapped through the kernel. */
@@ -355,7 +309,14 @@ public final class LentMemory implements Regions {
   LentRegion findOrMake(InodeId inode) {
     checkInode(inode);
     LentRegion found = regions.get(inode);
-    return found != null ? found : regions.computeIfAbsent(inode, this::newRegion);
+    if (found != null) {
+      return found;
+    }
+    synchronized (held) { // a copy has the same file as a region would
+      return held.has(inode) || held.isReplacingHome(inode)
+          ? find(inode)
+          : regions.computeIfAbsent(inode, this::newRegion);
+    }
   }
 
   private LentRegion newRegion(InodeId inode) {
@@ -427,26 +388,36 @@ public final class LentMemory implements Regions {
     return region != null && region.changes().copies() != null;
   }
 
-  @Override
-  public void keepCopies(InodeId inode, NodeId home, int wanted) {
+  CopyKeeper keeper() {
     CopyKeeper keeper = copies;
     if (keeper == null) {
       throw new FsException(Errno.EOPNOTSUPP, "this host cannot make copies");
     }
-    keeper.keep(inode, wanted);
+    return keeper;
+  }
+
+  @Override
+  public void keepCopies(InodeId inode, NodeId home, int wanted) {
+    keeper().keep(inode, wanted);
   }
 
   @Override
   public void replaceLost(InodeId inode, NodeId copy) {
     CopyKeeper keeper = copies;
     if (keeper != null) {
-      keeper.replaceLost(inode);
+      keeper.succession().replaceLost(inode);
     }
   }
 
   /** Whether this host has no bytes of a region of which it should be the home. */
   boolean isMissing(InodeId inode) {
-    return findOrNull(inode) == null && !held.has(inode);
+    synchronized (held) {
+      if (held.has(inode)) {
+        keeper().succession().expect(inode);
+        return false;
+      }
+      return !held.isReplacingHome(inode) && findOrNull(inode) == null;
+    }
   }
 
   /** Compares a part of a region with its copies. */
@@ -455,51 +426,62 @@ public final class LentMemory implements Regions {
     return keeper == null ? CopiesChecked.getDefaultInstance() : keeper.compare(inode, from);
   }
 
-  /** The region is about to move, for which it must not have copies. */
-  void rest(InodeId inode) {
-    CopyKeeper keeper = copies;
-    if (keeper != null) {
-      keeper.rest(inode);
-    }
-  }
-
   /** Begins a copy of another home's region. What this host had of the file does not count. */
   void makeCopy(InodeId inode, long number, NodeId home) {
     checkInode(inode);
     if (closed || number == 0) {
       throw new FsException(Errno.EIO, "no copy can be made now");
     }
-    CopyKeeper keeper = copies;
-    if (keeper != null && (regions.containsKey(inode) || held.isOfAnother(inode, home))) {
-      keeper.requireHome(inode, home);
+    if (draining) {
+      throw new FsException(Errno.ENOSPC, "the other host is being drained");
     }
-    drop(inode);
-    held.make(inode, number, home);
-    if (keeper != null) {
-      keeper.start();
+    if (held.isOfAnother(inode, home)
+        || held.isReplacingHome(inode)
+        || regions.containsKey(inode)) {
+      keeper().requireHome(inode, home);
     }
+    synchronized (held) {
+      LentRegion former = regions.get(inode);
+      if (former != null) {
+        abandon(inode, former);
+      }
+      held.make(inode, number, home);
+    }
+    keeper().start();
   }
 
   /**
    * Makes a region of the copy that this host has of it, because this host is the home now.
    *
-   * @param notBefore later changes get later times
-   * @param wantsCopies whether the region should have copies again
+   * @param equal as in {@link InheritedCopies#add}
+   * @return false if there is no copy
    */
-  void replaceHome(InodeId inode, Instant notBefore, boolean wantsCopies) {
+  boolean replaceHome(Attributes file, boolean equal) {
+    InodeId inode = file.inode();
     LentRegion region = held.replaceHome(inode, host);
-    if (region != null) {
-      region.lentSlot().noEarlierThan(notBefore);
-      region.changes().wantCopies(wantsCopies);
-      regions.put(inode, region);
-    }
-    held.replacesNoHome(inode); // any more
-    if (region != null) {
-      try {
-        region.shape().trim();
-      } catch (FsException e) {
-        LOG.debug("region {} keeps memory that is ahead of its end", inode, e);
+    try {
+      if (region != null) {
+        region.lentSlot().noEarlierThan(file.ctime());
+        CopyKeeper.logged(region.shape()::trim);
+        keeper().inherit(region, file, equal, () -> regions.put(inode, region));
       }
+      return region != null;
+    } finally {
+      held.replacesNoHome(inode); // any more
+    }
+  }
+
+  /** Keeps a region as a copy, because a host that had a copy is the home now. */
+  void keepAsCopy(InodeId inode, LentRegion region) {
+    synchronized (held) {
+      remove(inode, region, false, () -> held.keep(region));
+    }
+  }
+
+  /** Frees a region that has another home now. Its copies belong to that home. */
+  void abandon(InodeId inode, LentRegion region) {
+    synchronized (held) {
+      remove(inode, region, false, () -> region.drop(slots, false));
     }
   }
 
@@ -513,14 +495,23 @@ public final class LentMemory implements Regions {
 
   private void drop(InodeId inode, boolean open) {
     held.drop(inode);
-    LentRegion region = regions.remove(inode);
+    LentRegion region = regions.get(inode);
     if (region != null) {
+      remove(inode, region, true, () -> region.drop(slots, open));
+    }
+  }
+
+  /**
+   * @param deleted as in {@link CopiedRegion#close}
+   * @param end ends the region, unless another thread has removed it
+   */
+  private void remove(InodeId inode, LentRegion region, boolean deleted, Runnable end) {
+    if (regions.remove(inode, region)) {
       CopiedRegion copied = region.changes().copies();
-      CopyKeeper keeper = copies;
-      if (copied != null && keeper != null) {
-        keeper.dropped(copied);
+      if (copied != null) {
+        keeper().dropped(copied, deleted);
       }
-      region.drop(slots, open);
+      end.run();
       region.changes().copies(null); // who has it open now hears that it is gone
       host.allowances().forget(inode);
     }
@@ -620,6 +611,22 @@ public final class LentMemory implements Regions {
   /** While this host is being drained, new files and files that move go to other hosts. */
   void takeNoFiles(boolean draining) {
     this.draining = draining;
+  }
+
+  /** Some of the files of which this host has bytes, as their home or as a copy. */
+  List<InodeId> someFiles(int most) {
+    return Stream.concat(regions.keySet().stream(), held.all().keySet().stream())
+        .limit(most)
+        .toList();
+  }
+
+  /** How many copies this host has of regions of other homes. */
+  public int heldCopyCount() {
+    return held.all().size();
+  }
+
+  public CopyRepairs copyRepairs() {
+    return keeper().repairs();
   }
 
   /** The memory that this host offers to files, with what they use already. */

@@ -168,12 +168,18 @@ final class RegionLock {
   }
 
   /**
-   * From now on, only some threads may change the region. The caller holds the exclusive lock.
+   * From now on, only some threads may change the region. The caller holds the exclusive lock, or
+   * nobody can use the region yet.
    *
    * @param allowed whether the thread that asks may; null: all may
    */
   void allowChanges(@Nullable BooleanSupplier allowed) {
     mayChange = allowed;
+  }
+
+  /** Whether only some threads may change the region; see {@link #allowChanges}. */
+  boolean limitsChanges() {
+    return mayChange != null;
   }
 
   /** Whether nothing may be touched, because the region is moving at this moment. */

@@ -8,6 +8,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.RegionStat;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.TakeOver;
@@ -25,7 +26,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Moves regions between homes. The new home does the work: it copies the bytes, and asks the old
  * one for each step of its {@link RegionTransit}. The old home tells the metadata service, because
- * only it knows that nobody can use the region there any more.
+ * only it knows that nobody can use the region there any more. A region with copies moves by one of
+ * them: see {@link CopyArrival}.
  */
 public final class RegionMoves implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(RegionMoves.class);
@@ -70,6 +72,7 @@ public final class RegionMoves implements AutoCloseable {
         forgetOldest();
       }
     }
+    arrival.throttle(ask.getThrottled());
     return HomeReplies.takingOver(arrival.progress());
   }
 
@@ -83,11 +86,11 @@ public final class RegionMoves implements AutoCloseable {
     }
   }
 
-  /** Whether the step waits for the metadata service. */
+  /** Whether the step waits for the metadata service, or for copies. */
   static boolean waits(HandOver ask) {
     return switch (ask.getStep()) {
-      case HAND_OVER_STEP_STOP_WRITES, HAND_OVER_STEP_COMMIT -> true;
-      default -> false;
+      case HAND_OVER_STEP_GIVE_UP, HAND_OVER_STEP_UNSPECIFIED, UNRECOGNIZED -> false;
+      default -> true;
     };
   }
 
@@ -99,10 +102,18 @@ public final class RegionMoves implements AutoCloseable {
         LentRegion region =
             known != null && known.transit().refusesWritesFor(ask.getTicket())
                 ? known
-                : leaving(inode);
+                : leavingAlone(inode);
         return HomeReplies.stat(region.transit().refuseWrites(ask.getTicket()), inode);
       }
       case HAND_OVER_STEP_COMMIT -> commit(inode, ask);
+      case HAND_OVER_STEP_FILL_COPY -> {
+        return HomeReplies.takingOver(copiesOf(inode).maker().fillFor(new NodeId(ask.getTo())));
+      }
+      case HAND_OVER_STEP_SWAP_HOME -> {
+        return HomeReplies.stat(swapHome(inode, ask), inode);
+      }
+      case HAND_OVER_STEP_END_COPY ->
+          copiesOf(inode).maker().replace(new NodeId(ask.getFrom()), new NodeId(ask.getTo()));
       case HAND_OVER_STEP_GIVE_UP -> memory.find(inode).transit().giveUp(ask.getTicket());
       case HAND_OVER_STEP_UNSPECIFIED, UNRECOGNIZED ->
           throw new FsException(Errno.EOPNOTSUPP, "an unknown step of a move");
@@ -110,14 +121,57 @@ public final class RegionMoves implements AutoCloseable {
     return HomeReplies.DONE;
   }
 
-  private LentRegion leaving(InodeId inode) {
-    Attributes file = homes.attributes(inode);
+  private LentRegion leaving(Attributes file) {
     if (!file.isAt(homes.self())) {
       throw new FsException(Errno.ESTALE, "the file is at node " + file.home());
     }
-    memory.rest(inode);
-    boolean neverWritten = file.size() == 0 && !file.atHome();
-    return neverWritten ? memory.findOrMake(inode) : memory.find(inode);
+    boolean neverWritten = file.size() == 0 && !file.atHome() && file.copies().hosts().isEmpty();
+    return neverWritten ? memory.findOrMake(file.inode()) : memory.find(file.inode());
+  }
+
+  private LentRegion leavingAlone(InodeId inode) {
+    Attributes file = homes.attributes(inode);
+    LentRegion region = leaving(file);
+    if (region.changes().copies() != null) {
+      if (CopyArrival.isFor(file)) {
+        throw new FsException(
+            Errno.ESTALE, "the file has copies: upgrade RegionFS on the other host first");
+      }
+      memory.keeper().keep(inode, 1);
+    }
+    return region;
+  }
+
+  private CopiedRegion copiesOf(InodeId inode) {
+    Attributes file = homes.attributes(inode);
+    LentRegion unused = leaving(file);
+    if (!CopyArrival.isFor(file)) {
+      throw new FsException(Errno.ESTALE, "the file has no copies any more");
+    }
+    return memory.keeper().forMove(inode, file.copies().wanted());
+  }
+
+  /** Makes a host with a copy the home, between two changes. Returns the size and times. */
+  private RegionStat swapHome(InodeId inode, HandOver ask) {
+    LentRegion region = memory.find(inode);
+    CopiedRegion copied = copiesOf(inode);
+    return copied.inOrder(
+        () -> {
+          copied.maker().requireFilledFor(new NodeId(ask.getTo()));
+          RegionStat stat = region.transit().refuseWrites(ask.getTicket());
+          leave(inode, region.transit(), ask);
+          memory.keepAsCopy(inode, region);
+          return stat;
+        });
+  }
+
+  /** Returns when the region belongs to the new home, and nobody can use it here. */
+  private void leave(InodeId inode, RegionTransit transit, HandOver ask) {
+    transit.refuseEverything(ask.getTicket());
+    if (!hasLeft(inode, ask)) {
+      transit.resume();
+      throw new FsException(Errno.ESTALE, "the file has changed meanwhile");
+    }
   }
 
   private void commit(InodeId inode, HandOver ask) {
@@ -126,12 +180,8 @@ public final class RegionMoves implements AutoCloseable {
         return; // the new home has not heard the answer
       }
     }
-    RegionTransit transit = memory.find(inode).transit();
-    transit.refuseEverything(ask.getTicket());
-    if (!hasLeft(inode, ask)) {
-      transit.resume();
-      throw new FsException(Errno.ESTALE, "the file has changed meanwhile");
-    }
+    leave(inode, memory.find(inode).transit(), ask);
+
     synchronized (this) {
       left.add(ask.getTicket());
     }

@@ -66,7 +66,7 @@ final class RegionTransit {
         throw new FsException(Errno.EBUSY, "the file is being moved already");
       }
       if (lentSlot.direct() != null) {
-        throw new FsException(Errno.EBUSY, "programs of its host have the file open");
+        throw usedByKernel();
       }
       lock.refuseWrites(REFUSED_NANOS);
       if (asked != ticket) {
@@ -78,6 +78,10 @@ final class RegionTransit {
     } finally {
       lock.unlockExclusive();
     }
+  }
+
+  static FsException usedByKernel() {
+    return new FsException(Errno.EBUSY, "programs of its host have the file open");
   }
 
   /** Whether {@link #refuseWrites} has been called with this ticket, and still has its effect. */
@@ -143,6 +147,12 @@ final class RegionTransit {
     }
   }
 
+  /** As {@link #beginCopies}, for a region that has copies already and that nobody uses yet. */
+  synchronized void resumeWithCopies(BooleanSupplier mayChange) {
+    lock.allowChanges(mayChange);
+    resume();
+  }
+
   /** The caller holds the order of changes, and the metadata service knows of no copies. */
   synchronized void endCopies() {
     if (!lock.exclusiveIfAlive()) {
@@ -164,7 +174,7 @@ final class RegionTransit {
     try {
       if (slot.state() != Slot.ALONE) {
         slot.sizeWord().beginEpoch(Long.MAX_VALUE, false);
-        slot.setState(Slot.ALONE);
+        slot.setState(lock.limitsChanges() ? Slot.HAS_COPIES : Slot.ALONE);
       }
       lock.refuseNothing();
       ticket = 0;

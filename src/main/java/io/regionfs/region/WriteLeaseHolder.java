@@ -201,7 +201,8 @@ final class WriteLeaseHolder {
   private void repeatLastWrite() {
     if (exclusive) {
       long range = region.slot().writtenRange();
-      copied.maker().repeat(Slot.writtenFrom(range), Slot.writtenTo(range));
+      copied.atCopies(
+          copy -> copied.maker().send(copy, Slot.writtenFrom(range), Slot.writtenTo(range)));
       exclusive = false;
     }
   }

@@ -13,7 +13,10 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.Stripes;
 import io.regionfs.proto.CopiesChecked;
+import io.regionfs.proto.CopyReport;
 import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.HomeReply;
+import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.TakeOver;
@@ -40,6 +43,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -70,6 +74,13 @@ final class MovingHomes implements AutoCloseable {
   private volatile @Nullable FsException failure;
 
   private volatile boolean carriedOut;
+
+  private final AtomicInteger fewestCopies = new AtomicInteger(Integer.MAX_VALUE);
+
+  /** The shortest list of copies that a home has given the service since the last call. */
+  int fewestCopies() {
+    return fewestCopies.getAndSet(Integer.MAX_VALUE);
+  }
 
   /** Whether {@link #failNext} has had its effect. */
   boolean hasFailed() {
@@ -173,7 +184,11 @@ final class MovingHomes implements AutoCloseable {
               if (now == null || !now.ctime().equals(ctime) || !now.home().equals(self)) {
                 throw new FsException(Errno.ESTALE, "the file has changed");
               }
-              return file(inode, to, now.ctime(), now.copies());
+              List<NodeId> hosts = new ArrayList<>(now.copies().hosts());
+              if (hosts.remove(to)) {
+                hosts.add(self);
+              }
+              return file(inode, to, now.ctime(), new Copies(now.copies().wanted(), hosts));
             });
       }
       if (fails != null) {
@@ -212,6 +227,7 @@ final class MovingHomes implements AutoCloseable {
             if (now == null || !now.home().equals(self)) {
               throw new FsException(Errno.ESTALE, "the file has another home");
             }
+            fewestCopies.accumulateAndGet(hosts.size(), Math::min);
             return file(inode, self, now.ctime(), new Copies(now.copies().wanted(), hosts));
           });
     }
@@ -237,12 +253,14 @@ final class MovingHomes implements AutoCloseable {
                 || (home(from).alive && !lost)) {
               throw new FsException(Errno.ESTALE, "the copy is old, or the home alive");
             }
-            return file(inode, self, now.ctime(), new Copies(now.copies().wanted(), List.of()));
+            List<NodeId> hosts = new ArrayList<>(now.copies().hosts());
+            hosts.remove(self);
+            return file(inode, self, now.ctime(), new Copies(now.copies().wanted(), hosts));
           });
     }
 
     @Override
-    public @Nullable NodeId placeForCopy(Set<NodeId> except) {
+    public @Nullable NodeId placeForCopy(long bytes, Set<NodeId> except) {
       return homes.values().stream()
           .filter(home -> home.alive && !home.id.equals(self) && !except.contains(home.id))
           .map(home -> home.id)
@@ -350,7 +368,11 @@ final class MovingHomes implements AutoCloseable {
   /** Moves the region to the other home. Returns why it did not move, or an empty text. */
   String move(InodeId inode) throws Exception {
     NodeId from = attributes(inode).home();
-    NodeId to = from.equals(ONE) ? TWO : ONE;
+    return move(inode, from, from.equals(ONE) ? TWO : ONE);
+  }
+
+  /** The same for the region or the copy that a host has. */
+  String move(InodeId inode, NodeId from, NodeId to) throws Exception {
     TakeOver ask =
         TakeOver.newBuilder()
             .setFrom(from.value())
@@ -392,18 +414,36 @@ final class MovingHomes implements AutoCloseable {
 
   /** Waits until a region has all its copies, and compares them. */
   void assertCopiesAreEqual(InodeId inode) throws Exception {
-    Attributes file = attributes(inode);
-    while (file.copies().hosts().size() != file.copies().wanted() - 1) {
-      Thread.sleep(5);
-      file = attributes(inode);
-    }
     HomeCall call = HomeCall.newBuilder().setInode(inode.value()).setCheckCopies(0).build();
-    try (RpcClient client = transport.client(home(file.home()).server.address())) {
-      Reply reply =
-          client.call(
-              Request.newBuilder().setClientId(1).setHome(call).build(), Duration.ofMinutes(1));
-      assertThat(reply.getHome().getCopiesChecked())
-          .isEqualTo(CopiesChecked.newBuilder().setComplete(file.copies().wanted() - 1).build());
+    while (true) {
+      Attributes file = attributes(inode);
+      int wanted = file.copies().wanted() - 1;
+      if (file.copies().hosts().size() == wanted && isFilled(file)) {
+        assertThat(call(file.home(), call).getCopiesChecked())
+            .isEqualTo(CopiesChecked.newBuilder().setComplete(wanted).build());
+        return;
+      }
+      Thread.sleep(5);
+    }
+  }
+
+  private boolean isFilled(Attributes file) throws Exception {
+    HomeCall call =
+        HomeCall.newBuilder()
+            .setInode(file.inode().value())
+            .setDescribe(Ping.getDefaultInstance())
+            .build();
+    return home(file.home()).alive
+        && call(file.home(), call).getReport().getCopiesList().stream()
+                .filter(CopyReport::getComplete)
+                .count()
+            == file.copies().wanted() - 1;
+  }
+
+  private HomeReply call(NodeId host, HomeCall call) throws Exception {
+    try (RpcClient client = transport.client(home(host).server.address())) {
+      Request request = Request.newBuilder().setClientId(1).setHome(call).build();
+      return client.call(request, Duration.ofMinutes(1)).getHome();
     }
   }
 
@@ -435,6 +475,13 @@ final class MovingHomes implements AutoCloseable {
   HoldableFabric hold(NodeId from, NodeId to) {
     home(from).fabric.hold(home(to).listener.address());
     return home(from).fabric;
+  }
+
+  /** Ends a home, and does something before other hosts notice that. */
+  void whileDown(NodeId id, Runnable action) {
+    home(id).keeper.close();
+    action.run();
+    home(id).stop();
   }
 
   /** Ends a home for good. */

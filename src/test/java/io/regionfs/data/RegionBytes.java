@@ -65,6 +65,10 @@ final class RegionBytes implements AutoCloseable {
     return region.append(buffer, fill(data), data.length);
   }
 
+  long append(Region region, byte[] data, long id) {
+    return region.append(buffer, fill(data), data.length, id);
+  }
+
   private int fill(byte[] data) {
     int position = Math.min(13, buffer.capacity() - data.length);
     Memory.put(buffer.address() + position, data, 0, data.length);

@@ -9,6 +9,7 @@ import io.regionfs.proto.FileType;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetCopies;
 import io.regionfs.proto.TakeHome;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -69,7 +70,20 @@ final class CopyCommands {
         : Arrays.stream(value.toStringUtf8().split(",")).map(Integer::valueOf).toList();
   }
 
-  private void setHosts(Inode inode, List<Integer> hosts) {
+  /** If a host with a copy has become the home, the former home has the copy now. */
+  static void swap(Inodes inodes, Inode inode, int formerHome) {
+    if (hosts(inode).contains(inode.home)) {
+      List<Integer> hosts = new ArrayList<>(withoutHome(inode));
+      hosts.add(formerHome);
+      setHosts(inodes, inode, hosts);
+    }
+  }
+
+  private static List<Integer> withoutHome(Inode inode) {
+    return hosts(inode).stream().filter(host -> host != inode.home).toList();
+  }
+
+  private static void setHosts(Inodes inodes, Inode inode, List<Integer> hosts) {
     Xattrs now = inode.xattrs == null ? Xattrs.NONE : inode.xattrs;
     if (!hosts.isEmpty()) {
       String text = hosts.stream().map(String::valueOf).collect(Collectors.joining(","));
@@ -91,7 +105,7 @@ final class CopyCommands {
     if (set.getCopiesCount() > 0) {
       requireKnown();
     }
-    setHosts(inode, set.getCopiesList());
+    setHosts(inodes, inode, set.getCopiesList());
     return FixedReplies.DONE;
   }
 
@@ -126,7 +140,7 @@ final class CopyCommands {
       throw new RefusedException(Errno.ENXIO, "node " + take.getTo() + " is away");
     }
     inodes.move(inode, take.getTo());
-    setHosts(inode, List.of());
+    setHosts(inodes, inode, take.getAdoptsCopies() ? withoutHome(inode) : List.of());
     return FixedReplies.attributes(inode);
   }
 }

@@ -46,6 +46,7 @@ final class MoveCommand {
     }
     if (stripes.isEmpty()) {
       inodes.move(inode, move.getTo());
+      CopyCommands.swap(inodes, inode, move.getFrom());
     } else {
       StripedFiles.move(inodes, inode, move.getFrom(), move.getTo());
     }

@@ -11,6 +11,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.ExpireNode;
+import io.regionfs.proto.MoveFile;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
@@ -80,6 +81,38 @@ class CopyCommandsTest {
     assertThat(now.getHome()).isEqualTo(2);
     assertThat(now.getCopiesList()).isEmpty();
     assertThat(errno(copies(file, HOME, 3))).as("of the former home").isEqualTo(Errno.ESTALE);
+  }
+
+  @Test
+  void otherCopiesCountOnlyForAHomeThatAdoptsThem() {
+    long adopted = inode(tree.file(ROOT, "adopted"));
+    long other = inode(tree.file(ROOT, "other"));
+    copies(adopted, HOME, 2, 3);
+    copies(other, HOME, 2, 3);
+    end(HOME);
+
+    TakeHome.Builder take =
+        TakeHome.newBuilder().setInode(adopted).setFrom(HOME).setTo(2).setAdoptsCopies(true);
+    assertThat(tree.run(Operation.newBuilder().setTakeHome(take)).getAttributes().getCopiesList())
+        .containsExactly(3);
+    assertThat(take(other, HOME, 2).getAttributes().getCopiesList()).isEmpty();
+  }
+
+  @Test
+  void aHomeThatHandsOverToACopyKeepsOne() {
+    long file = inode(tree.file(ROOT, "file"));
+    copies(file, HOME, 2, 3);
+
+    MoveFile.Builder move =
+        MoveFile.newBuilder()
+            .setInode(file)
+            .setFrom(HOME)
+            .setTo(2)
+            .setCtime(attributes(file).getCtime());
+    Attributes now = tree.run(Operation.newBuilder().setMoveFile(move)).getAttributes();
+
+    assertThat(now.getHome()).isEqualTo(2);
+    assertThat(now.getCopiesList()).containsExactly(3, HOME);
   }
 
   @Test

@@ -1,0 +1,221 @@
+package io.regionfs.region;
+
+import static io.regionfs.region.CopyKeeper.logged;
+
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.region.HeldCopies.Held;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes this host the home of regions of which it has copies: when their home has ended, has lost
+ * its memory, or hands them over. Drops copies that nobody needs.
+ */
+final class HomeSuccession {
+  private static final Logger LOG = LoggerFactory.getLogger(HomeSuccession.class);
+
+  /**
+   * How often homes are asked whether they still have the regions of which this host has copies.
+   */
+  private static final long ASKED_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  private static final int ASKED_AT_A_TIME = 500;
+
+  private final LentMemory memory;
+  private final HeldCopies held;
+  private final CopyHosts hosts;
+  private final FileHomes homes;
+
+  /** Held while this host finds out whose a region is, and may become its home. */
+  private final Object replacing = new Object();
+
+  /** Regions that their home is handing over. The thread of the move finds out how it went. */
+  private final Set<InodeId> moving = ConcurrentHashMap.newKeySet();
+
+  /** Regions for whose home another host takes this one. */
+  private final Set<InodeId> expected = ConcurrentHashMap.newKeySet();
+
+  /** Used only by the thread that calls {@link #replaceAllLost}. */
+  private long asked = System.nanoTime();
+
+  HomeSuccession(LentMemory memory, CopyHosts hosts) {
+    this.memory = memory;
+    this.held = memory.heldCopies();
+    this.hosts = hosts;
+    this.homes = hosts.homes();
+  }
+
+  /** Replaces homes that have ended, and finds the homes that are not known. */
+  void replaceEnded() {
+    Map<NodeId, Boolean> alive = new HashMap<>();
+    held.all()
+        .forEach(
+            (inode, copy) -> {
+              if (copy.home().equals(NodeId.NONE)
+                  || held.isReplacingHome(inode)
+                  || !alive.computeIfAbsent(copy.home(), homes::isAlive)) {
+                logged(() -> replaceHome(inode, copy, false));
+              }
+            });
+    for (InodeId inode : List.copyOf(expected)) {
+      expected.remove(inode);
+      logged(() -> checkExpected(inode));
+    }
+  }
+
+  /**
+   * Another host takes this one for the home of a region of which it has a copy. That is right if a
+   * request of a former process has reached the service late.
+   */
+  void expect(InodeId inode) {
+    expected.add(inode);
+  }
+
+  private void checkExpected(InodeId inode) {
+    Held copy = held.all().get(inode);
+    if (copy != null && homes.attributes(inode).home().equals(homes.self())) {
+      boolean unused = held.replacesHome(inode, copy);
+    }
+  }
+
+  /**
+   * A host may have started again without the memory that it had, as after a loss of power, before
+   * this one could replace it as the home of all regions. Asks all homes, if it is time to.
+   */
+  void replaceAllLost() {
+    if (homes.lease() < 0 || System.nanoTime() - asked < ASKED_NANOS) {
+      return;
+    }
+    Map<InodeId, Held> seen = Map.copyOf(held.all());
+    Map<NodeId, List<InodeId>> byHome = new HashMap<>();
+    seen.forEach(
+        (inode, copy) -> byHome.computeIfAbsent(copy.home(), home -> new ArrayList<>()).add(inode));
+    byHome.remove(NodeId.NONE);
+    byHome.forEach(
+        (home, inodes) -> {
+          for (int from = 0; from < inodes.size() && homes.isAlive(home); from += ASKED_AT_A_TIME) {
+            List<InodeId> some =
+                inodes.subList(from, Math.min(from + ASKED_AT_A_TIME, inodes.size()));
+            logged(() -> replaceLost(some, home, seen));
+          }
+        });
+    asked = System.nanoTime();
+  }
+
+  /** As {@link io.regionfs.data.Regions#replaceLost}. */
+  void replaceLost(InodeId inode) {
+    Held copy = held.all().get(inode);
+    if (copy != null && !copy.home().equals(NodeId.NONE)) {
+      replaceLost(List.of(inode), copy.home(), Map.of(inode, copy));
+    }
+  }
+
+  private void replaceLost(List<InodeId> inodes, NodeId home, Map<InodeId, Held> seen) {
+    for (InodeId inode : hosts.missing(inodes, home)) {
+      Held copy = seen.get(inode);
+      if (copy != null) {
+        logged(() -> replaceHome(inode, copy, true));
+      }
+    }
+  }
+
+  /**
+   * Becomes the home of a region that its home hands over.
+   *
+   * @param swap asks the home, and returns whether it has agreed. If not, the service decides
+   * @return whether this host is the home now
+   */
+  boolean takeOver(InodeId inode, BooleanSupplier swap) {
+    Held copy;
+    synchronized (replacing) {
+      copy = held.all().get(inode);
+      if (copy == null || !held.replacesHome(inode, copy) || !moving.add(inode)) {
+        return false;
+      }
+    }
+    try {
+      boolean agreed = swap.getAsBoolean();
+      return findHome(inode, copy, agreed ? homes::attributes : homes::touch, agreed);
+    } finally {
+      moving.remove(inode);
+    }
+  }
+
+  /**
+   * Finds out what has become of the region, and returns whether this host is its home.
+   *
+   * @param ask the metadata service for the file's attributes
+   * @param equal as in {@link InheritedCopies#add}
+   */
+  private boolean findHome(
+      InodeId inode, Held copy, Function<InodeId, Attributes> ask, boolean equal) {
+    Attributes file;
+    try {
+      file = ask.apply(inode);
+    } catch (FsException e) {
+      if (e.errno() == Errno.ENOENT) {
+        held.drop(inode, copy);
+      }
+      throw e;
+    }
+    if (file.home().equals(homes.self())) {
+      return held.replacesHome(inode, copy) && memory.replaceHome(file, equal);
+    }
+    if (file.copies().hosts().contains(homes.self())) {
+      held.belongsTo(inode, copy, file.home());
+    } else {
+      held.drop(inode, copy);
+    }
+    return false;
+  }
+
+  /**
+   * Tries to become the home of a region, or finds out first whose it is if that is not known.
+   *
+   * @param lost the home is alive, and does not have the region
+   */
+  private void replaceHome(InodeId inode, Held copy, boolean lost) {
+    synchronized (replacing) {
+      if (moving.contains(inode) || !copy.equals(held.all().get(inode))) {
+        return;
+      }
+      if (held.isReplacingHome(inode)) {
+        findHome(inode, copy, homes::touch, false); // an answer was lost
+      } else if (copy.home().equals(NodeId.NONE)) {
+        findHome(inode, copy, homes::attributes, false);
+      } else if (held.replacesHome(inode, copy)) {
+        replace(inode, copy, lost);
+      }
+    }
+  }
+
+  private void replace(InodeId inode, Held copy, boolean lost) {
+    Attributes file;
+    try {
+      file = homes.takeHome(inode, copy.home(), lost);
+    } catch (FsException e) {
+      switch (e.errno()) {
+        // This host is the home if the answer to an earlier request was lost.
+        case ESTALE, ENOENT -> findHome(inode, copy, homes::touch, false);
+        case EBUSY, ENXIO -> held.replacesNoHome(inode);
+        default -> LOG.debug("whose region {} is will be known soon", inode);
+      }
+      throw e;
+    }
+    LOG.info("this host has replaced node {} as the home of region {}", copy.home(), inode);
+    memory.replaceHome(file, false);
+  }
+}

@@ -1,0 +1,161 @@
+package io.regionfs.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** A drained host has nothing left, and copies go where there is room. */
+@Timeout(value = 5, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class DrainIT extends SharedCluster {
+  /** Uses a database, a mapping and a removed file in a directory until it is told to stop. */
+  private static final String PROGRAM =
+      """
+      import mmap, os, sqlite3, struct, sys
+      os.chdir(sys.argv[1])
+      removed = open("removed", "w+b", 0)
+      os.unlink("removed")
+      mapped = open("mapped", "w+b", 0)
+      mapped.truncate(1 << 20)
+      memory = mmap.mmap(mapped.fileno(), 0)
+      base = sqlite3.connect("base")
+      base.execute("create table turns (n)")
+      written = b""
+      while not os.path.exists("stop"):
+          turn = len(written) // 8
+          word = struct.pack("q", turn)
+          with base:
+              base.execute("insert into turns values (?)", (turn,))
+          memory.write(word)
+          memory.flush()
+          removed.write(word)
+          written += word
+          if turn == 3:
+              os.mkdir("started")
+      assert base.execute("pragma integrity_check").fetchall() == [("ok",)]
+      assert base.execute("select n from turns").fetchall() == [(n,) for n in range(turn + 1)]
+      for file in mapped, removed:
+          assert os.pread(file.fileno(), len(written), 0) == written, file.name
+      """;
+
+  @Override
+  ClusterFixture start() throws Exception {
+    return ClusterFixture.withMemory(3, "64M");
+  }
+
+  @AfterEach
+  void removeAll() throws Exception {
+    cluster.exec(3, Shell.REGIONFS, "drain", "--undo", "host-1", cluster.mnt(3)).succeeded();
+    cluster.exec(3, "find", cluster.mnt(3), "-mindepth", "1", "-delete").succeeded();
+    Shell.await(
+        "all know that the memory is free", () -> isEmptyFor(1) && isEmptyFor(2) && isEmptyFor(3));
+  }
+
+  private boolean isEmptyFor(int host) {
+    return cluster.counter(host, "capacity", "clusterBytes")
+            - cluster.counter(host, "capacity", "clusterUsedBytes")
+        == 3 * (64 << 20);
+  }
+
+  private Path directory(String name, int home, int replicas) throws Exception {
+    Path made = Files.createDirectory(cluster.mnt(3).resolve(name));
+    cluster.exec(3, "setfattr", "-n", "user.regionfs.home", "-v", "host-" + home, made).succeeded();
+    cluster.exec(3, "setfattr", "-n", "user.regionfs.replicas", "-v", replicas, made).succeeded();
+    return made;
+  }
+
+  private Shell.Result drain() throws Exception {
+    return cluster.exec(3, Shell.REGIONFS, "drain", "host-1", cluster.mnt(3)).succeeded();
+  }
+
+  private long held(int host) {
+    return cluster.counter(host, "copies", "held");
+  }
+
+  @Test
+  void programsGoOnAndNothingIsLeft() throws Exception {
+    Path plain = directory("plain", 1, 1);
+    Path copied = directory("copied", 1, 2);
+    Process[] programs = {
+      cluster.start(3, "python3", "-c", PROGRAM, plain),
+      cluster.start(3, "python3", "-c", PROGRAM, copied)
+    };
+    try {
+      Shell.await(
+          "they work",
+          () -> Files.exists(plain.resolve("started")) && Files.exists(copied.resolve("started")));
+
+      assertThat(drain().err()).isEmpty();
+
+      Shell.await("nothing is left", () -> cluster.counter(1, "regions", "own") + held(1) == 0);
+      cluster
+          .exec(3, Shell.REGIONFS, "check", copied.resolve("base"), copied.resolve("mapped"))
+          .succeeded();
+    } finally {
+      Files.createDirectory(plain.resolve("stop"));
+      Files.createDirectory(copied.resolve("stop"));
+    }
+    for (Process program : programs) {
+      assertThat(program.waitFor(60, TimeUnit.SECONDS)).isTrue();
+      assertThat(new String(program.getErrorStream().readAllBytes(), StandardCharsets.UTF_8))
+          .isEmpty();
+      assertThat(program.exitValue()).isZero();
+    }
+  }
+
+  @Test
+  void copiesLeaveUnlessAllOtherHostsHaveOne() throws Exception {
+    Path two = Files.writeString(directory("two", 2, 3).resolve("file"), "two");
+    Path three = Files.writeString(directory("three", 1, 3).resolve("file"), "three");
+    Shell.await("all have copies", () -> held(1) + held(2) + held(3) == 4);
+    for (String host : new String[] {"host-3", "host-2"}) { // the last home's copy ends first
+      cluster.exec(3, Shell.REGIONFS, "move", "--to", host, two).succeeded();
+    }
+    cluster.exec(3, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, two).succeeded();
+    assertThat(cluster.exec(3, Shell.REGIONFS, "region", two).out()).contains("host-1; asked for");
+
+    assertThat(drain().err()).startsWith("1 copy stays");
+
+    assertThat(cluster.exec(3, Shell.REGIONFS, "region", two).out()).contains("host-3; asked for");
+    assertThat(cluster.counter(1, "regions", "own")).isZero();
+    cluster.exec(3, Shell.REGIONFS, "check", cluster.mnt(3)).succeeded();
+    assertThat(two).hasContent("two");
+    assertThat(three).hasContent("three");
+  }
+
+  @Test
+  void aCopyWaitsUntilAHostHasRoomForIt() throws Exception {
+    for (int host = 1; host <= 3; host++) {
+      Files.write(cluster.mnt(host).resolve("file" + host), new byte[40 << 20]);
+    }
+    Path file = cluster.mnt(1).resolve("file1");
+    cluster.exec(1, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, file).succeeded();
+
+    Shell.await(
+        "all know how full they are",
+        () ->
+            cluster.counter(1, "capacity", "clusterUsedBytes") == 120 << 20
+                && held(2) + held(3) == 0);
+    assertThat(cluster.exec(1, Shell.REGIONFS, "status", cluster.mnt(1)).out())
+        .contains("MiB for 1 file of this host");
+
+    Files.delete(cluster.mnt(2).resolve("file2"));
+    Shell.await("the copy is made", () -> cluster.counter(1, "copies", "incompleteFiles") == 0);
+    cluster.exec(1, Shell.REGIONFS, "check", file).succeeded();
+  }
+
+  @Test
+  void aStripedFileGetsNoCopies() throws Exception {
+    Path striped = Files.createDirectory(cluster.mnt(3).resolve("striped"));
+    cluster.exec(3, "setfattr", "-n", "user.regionfs.stripe", "-v", 2, striped).succeeded();
+    Path file = Files.writeString(striped.resolve("file"), "text");
+
+    assertThat(cluster.exec(3, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, file).err())
+        .contains("Invalid argument");
+  }
+}
