@@ -17,9 +17,6 @@ final class FileMover {
   /** How many files are on their way at a time. */
   private static final int TOGETHER = 64;
 
-  /** The node is asked again after a fiftieth of the time since a file has moved. */
-  private static final int PAUSES = 50;
-
   private static final long LEAST_PAUSE_MILLIS = 2;
   private static final long LONGEST_PAUSE_MILLIS = 200;
   private static final long SHOWN_MILLIS = 500;
@@ -50,6 +47,8 @@ final class FileMover {
     private long begun;
 
     private long copied;
+private long size;
+private final long start = System.nanoTime();
 
     private Move(String path, long inode, String target, long from) {
       this.from = from;
@@ -58,7 +57,13 @@ final class FileMover {
       this.target = target;
     }
 
-    private List<Object> request() {
+    /** Half of the time that the rest will probably take, at most the time that it has taken. */
+    private long nanosUntilNextLook() {
+      long taken = System.nanoTime() - start;
+      return (long) (taken * Math.min(1, (size - copied) / (2.0 * copied)));
+    }
+
+private List<Object> request() {
       return List.of(inode, ticket, target, from, begun);
     }
   }
@@ -142,6 +147,7 @@ final class FileMover {
         move.target = String.valueOf(report.get("to"));
         move.begun = number(report, "from");
         move.copied = number(report, "copied");
+move.size = number(report, "size");
         if (Boolean.TRUE.equals(report.get("finished"))) {
           finish(move, report);
           left.remove();
@@ -173,11 +179,15 @@ final class FileMover {
     return report.get(key) instanceof Long number ? number : 0;
   }
 
+  /** Each question takes processor time from the moves. So there are few until an end is near. */
   private void pause() {
-    long waited = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - finishedAt);
+    long waited = System.nanoTime() - finishedAt;
+    long nanos = moves.stream().filter(move -> move.copied > 0).mapToLong(Move::nanosUntilNextLook).min().orElse(waited / 4);
+    long millis = TimeUnit.NANOSECONDS.toMillis(Math.max(waited / 100, Math.min(nanos, waited)));
     try {
-      Thread.sleep(Math.max(LEAST_PAUSE_MILLIS, Math.min(waited / PAUSES, LONGEST_PAUSE_MILLIS)));
-    } catch (InterruptedException e) {
+      Thread.sleep(Math.max(LEAST_PAUSE_MILLIS, Math.min(millis, LONGEST_PAUSE_MILLIS)));
+
+} catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
