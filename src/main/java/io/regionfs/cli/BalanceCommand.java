@@ -103,13 +103,15 @@ final class BalanceCommand implements Callable<Integer> {
   /** Moves the file if its host is too full, and another one will still be emptier afterwards. */
   private void consider(TreeWalk.Found found, FileMover mover) {
     Host home = hosts.get(found.home());
-    long bytes = found.bytes();
+    long bytes = found.bytes() / Math.max(1, found.stripeHosts().size());
     if (home == null || bytes == 0 || home.surplus <= home.tolerated || bytes > home.surplus) {
       return;
     }
     Host target = home;
-    for (Host host : hosts.values()) {
-      target = host.surplus < target.surplus ? host : target;
+    for (Map.Entry<Long, Host> host : hosts.entrySet()) {
+      if (!found.hasBytesAt(host.getKey()) && host.getValue().surplus < target.surplus) {
+        target = host.getValue();
+      }
     }
     if (target.surplus + bytes <= 0) {
       home.surplus -= bytes;

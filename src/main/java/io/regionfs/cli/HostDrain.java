@@ -84,7 +84,7 @@ record HostDrain(RunningMounts.Entry node, String host) {
     TreeWalk.below(
         MountedPath.ofDirectory(node.mountPoint()),
         found -> {
-          if ((found.isAt(id) || found.copyHosts().contains(id)) && seen.add(found.inode())) {
+          if (found.hasBytesAt(id) && seen.add(found.inode())) {
             MoveCommand.move(mover, found, "", id);
           }
         });

@@ -48,6 +48,11 @@ final class TreeWalk {
       return home == host || stripeHosts.contains(host);
     }
 
+    /** The same, counting copies. */
+    boolean hasBytesAt(long host) {
+      return isAt(host) || copyHosts.contains(host);
+    }
+
     boolean isFile() {
       return type == FileType.FILE_TYPE_FILE_VALUE;
     }

@@ -17,12 +17,13 @@ import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HandOverStep;
 import io.regionfs.proto.TakeOverProgress;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Takes over one region from another home. */
-final class Arrival implements Runnable {
+final class Arrival {
   private static final Logger LOG = LoggerFactory.getLogger(Arrival.class);
   private static final int TRANSFER_BYTES = 1 << 20;
 
@@ -81,11 +82,18 @@ final class Arrival implements Runnable {
     return progress;
   }
 
-  @Override
-  public void run() {
+  /**
+   * @param arriving the files that this host is taking over. Two stripes of one would share a
+   *     region
+   */
+  void run(Set<InodeId> arriving) {
     Threads.workInBackground(); // programs that use files go first
     TakeOverProgress.Builder result = TakeOverProgress.newBuilder().setFinished(true);
+    boolean alone = arriving.add(inode);
     try {
+      if (!alone) {
+        throw new FsException(Errno.EBUSY, "the file is being moved already");
+      }
       long size = takeOver();
       result.setSize(size).setCopied(size);
     } catch (FsException e) {
@@ -94,6 +102,10 @@ final class Arrival implements Runnable {
     } catch (RuntimeException e) {
       LOG.error("region {} was not taken over from node {}", inode, from, e);
       result.setErrno(Errno.EIO.code()).setDetail("the new home failed; its log says why");
+    } finally {
+      if (alone) {
+        arriving.remove(inode);
+      }
     }
     progress = result.build();
   }
@@ -103,6 +115,12 @@ final class Arrival implements Runnable {
     for (int attempt = 1; ; attempt++) {
       try {
         Attributes file = homes.attributes(inode);
+        if (file.isAt(homes.self())) { // to arrive, it would drop what it has
+          if (file.stripes().exist() && file.isAt(from)) {
+            throw new FsException(Errno.EBUSY, "the new home has other stripes of the file");
+          }
+          return file.size();
+        }
         return CopyArrival.isFor(file)
             ? takeOverByCopy(file.home())
             : tryToTakeOver(file.atHome()).size();

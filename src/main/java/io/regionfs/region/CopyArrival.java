@@ -39,9 +39,6 @@ record CopyArrival(
    * @throws FsException ESTALE if another attempt may succeed
    */
   long run(NodeId home, NodeId from, Consumer<TakeOverProgress> progress) {
-    if (home.equals(homes.self())) {
-      throw new FsException(Errno.ESTALE, "the file has moved meanwhile");
-    }
     TakeOverProgress filled;
     do {
       filled = ask(home, step(HandOverStep.HAND_OVER_STEP_FILL_COPY)).getTakeOver();

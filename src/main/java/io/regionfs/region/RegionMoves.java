@@ -17,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -44,6 +45,8 @@ public final class RegionMoves implements AutoCloseable {
   private final ExecutorService executor =
       Executors.newFixedThreadPool(THREADS, DaemonThreads.numbered("region-move"));
 
+  private final Set<InodeId> arriving = ConcurrentHashMap.newKeySet();
+
   /** By ticket. */
   @GuardedBy("this")
   private final Map<Long, Arrival> arrivals = new LinkedHashMap<>();
@@ -68,7 +71,8 @@ public final class RegionMoves implements AutoCloseable {
         arrival =
             new Arrival(inode, new NodeId(ask.getFrom()), ask.getTicket(), memory, others, homes);
         arrivals.put(ask.getTicket(), arrival);
-        executor.execute(arrival);
+        Arrival begun = arrival;
+        executor.execute(() -> begun.run(arriving));
         forgetOldest();
       }
     }

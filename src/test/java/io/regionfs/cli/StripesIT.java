@@ -85,6 +85,21 @@ class StripesIT extends SharedCluster {
   }
 
   @Test
+  void stripesDoNotMoveOntoOthersOfTheSameFile() throws Exception {
+    Path file = directory("everywhere", "3").resolve("file");
+    cluster.exec(1, "sh", "-c", "seq 1000000 > " + file).succeeded();
+    String sum = sumAt(1, "everywhere/file");
+    String refusals = "";
+    for (int host = 1; host <= 3; host++) {
+      refusals += cluster.exec(1, Shell.REGIONFS, "move", "--to", "host-" + host, file).err();
+    }
+
+    assertThat(refusals).contains("has other stripes of the file");
+    assertThat(sumAt(3, "everywhere/file")).isEqualTo(sum);
+    Files.delete(file);
+  }
+
+  @Test
   void stripesLeaveAHostThatIsDrained() throws Exception {
     Path file = directory("drained", "2").resolve("file");
     cluster.exec(1, "sh", "-c", "seq 1000000 > " + file).succeeded();
