@@ -47,8 +47,8 @@ final class FileMover {
     private long begun;
 
     private long copied;
-private long size;
-private final long start = System.nanoTime();
+    private long size;
+    private final long start = System.nanoTime();
 
     private Move(String path, long inode, String target, long from) {
       this.from = from;
@@ -63,7 +63,7 @@ private final long start = System.nanoTime();
       return (long) (taken * Math.min(1, (size - copied) / (2.0 * copied)));
     }
 
-private List<Object> request() {
+    private List<Object> request() {
       return List.of(inode, ticket, target, from, begun);
     }
   }
@@ -147,7 +147,7 @@ private List<Object> request() {
         move.target = String.valueOf(report.get("to"));
         move.begun = number(report, "from");
         move.copied = number(report, "copied");
-move.size = number(report, "size");
+        move.size = number(report, "size");
         if (Boolean.TRUE.equals(report.get("finished"))) {
           finish(move, report);
           left.remove();
@@ -182,12 +182,17 @@ move.size = number(report, "size");
   /** Each question takes processor time from the moves. So there are few until an end is near. */
   private void pause() {
     long waited = System.nanoTime() - finishedAt;
-    long nanos = moves.stream().filter(move -> move.copied > 0).mapToLong(Move::nanosUntilNextLook).min().orElse(waited / 4);
+    long nanos =
+        moves.stream()
+            .filter(move -> move.copied > 0)
+            .mapToLong(Move::nanosUntilNextLook)
+            .min()
+            .orElse(waited / 4);
     long millis = TimeUnit.NANOSECONDS.toMillis(Math.max(waited / 100, Math.min(nanos, waited)));
     try {
       Thread.sleep(Math.max(LEAST_PAUSE_MILLIS, Math.min(millis, LONGEST_PAUSE_MILLIS)));
 
-} catch (InterruptedException e) {
+    } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }

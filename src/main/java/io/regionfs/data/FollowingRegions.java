@@ -238,7 +238,7 @@ public final class FollowingRegions implements Regions {
               .orElseThrow(() -> full)
               .id();
       LOG.info("region {} grows beyond the memory of node {}: it moves to {}", inode, home, to);
-      regions.move(inode, home, to);
+      move(inode, home, to);
       return to;
     } catch (FsException e) {
       if (e.errno() == Errno.EINTR) {
@@ -254,6 +254,7 @@ public final class FollowingRegions implements Regions {
 
   @Override
   public void move(InodeId inode, NodeId from, NodeId to) {
+    metadata.sync(); // the file may be new in a directory that this host has for itself
     regions.move(inode, from, to);
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import io.regionfs.data.Regions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
@@ -55,11 +56,11 @@ final class ExtendedAttributes {
       NodeId self,
       FsOptions options,
       ExportAttributes exports,
-      ReplicasAttribute replicas,
+      Regions regions,
       Consumer<InodeId> refresh) {
     this.exports = exports;
-    this.homes = new HomeAttribute(metadata);
-    this.replicas = replicas;
+    this.homes = new HomeAttribute(metadata, regions, self);
+    this.replicas = new ReplicasAttribute(metadata, regions);
     this.stripes = new StripeAttribute(metadata);
     this.refresh = refresh;
     this.metadata = metadata;

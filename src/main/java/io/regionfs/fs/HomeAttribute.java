@@ -1,24 +1,32 @@
 package io.regionfs.fs;
 
+import io.regionfs.data.Regions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * The attribute {@code regionfs.home}. Of a file, it is the host that has the bytes. Of a
- * directory, it says where files that are made in it have their home: see {@link HomeChoice}.
+ * The attribute {@code regionfs.home}. Of a file, it is the host that has the bytes, and setting it
+ * moves them. Of a directory, it says where files that are made in it have their home: see {@link
+ * HomeChoice}.
  */
 final class HomeAttribute {
   private static final byte[] NAME = Metadata.HOME.getBytes(StandardCharsets.UTF_8);
 
   private final Metadata metadata;
+  private final Regions regions;
+  private final NodeId self;
 
-  HomeAttribute(Metadata metadata) {
+  HomeAttribute(Metadata metadata, Regions regions, NodeId self) {
+    this.regions = regions;
+    this.self = self;
     this.metadata = metadata;
   }
 
@@ -31,9 +39,8 @@ final class HomeAttribute {
     };
   }
 
-  /** EPERM if the inode is no directory. EINVAL for a host that is not known. */
+  /** EPERM if the inode is neither file nor directory. EINVAL for a host that is not known. */
   void set(InodeId inode, byte[] value, int flags) {
-    requireDirectory(inode);
     String home = new String(value, StandardCharsets.UTF_8);
     if (!home.equals(HomeChoice.HERE) && !home.equals(HomeChoice.EMPTIEST)) {
       List<String> hosts = metadata.nodes().stream().map(ClusterNode::name).sorted().toList();
@@ -44,7 +51,39 @@ final class HomeAttribute {
             "'" + home + "' is none of here, emptiest, " + String.join(", ", hosts));
       }
     }
-    metadata.setXattr(inode, NAME, value, flags);
+    Attributes attributes = metadata.attributes(inode);
+    if (attributes.type() == FileType.FILE) {
+      move(attributes, hostFor(home));
+    } else {
+      requireDirectory(inode);
+      metadata.setXattr(inode, NAME, value, flags);
+    }
+  }
+
+  private NodeId hostFor(String wish) {
+    if (wish.equals(HomeChoice.EMPTIEST)) {
+      return new HomeChoice(metadata, regions, self).choose(wish);
+    }
+    return metadata.nodes().stream()
+        .filter(
+            node ->
+                wish.equals(HomeChoice.HERE) ? node.id().equals(self) : node.name().equals(wish))
+        .filter(node -> node.alive() && !node.readOnly() && !node.program())
+        .map(ClusterNode::id)
+        .findAny()
+        .orElseThrow(
+            () ->
+                AttributeRefusal.of(
+                    Metadata.HOME, Errno.ENOSPC, "'" + wish + "' lends no memory now"));
+  }
+
+  private void move(Attributes file, NodeId to) {
+    if (file.stripes().exist()) {
+      throw AttributeRefusal.of(Metadata.HOME, Errno.EPERM, "a striped file has several homes");
+    }
+    if (!file.home().equals(to)) {
+      regions.move(file.inode(), file.home(), to);
+    }
   }
 
   /** EPERM if the inode is no directory. */
@@ -55,6 +94,6 @@ final class HomeAttribute {
 
   private void requireDirectory(InodeId inode) {
     AttributeRefusal.unlessDirectory(
-        metadata.attributes(inode), Metadata.HOME, "'regionfs move' moves a file");
+        metadata.attributes(inode), Metadata.HOME, "a file always has a home");
   }
 }

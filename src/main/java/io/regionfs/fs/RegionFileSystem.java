@@ -90,7 +90,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
             self,
             options,
             new ExportAttributes(metadata, self, exporters),
-            new ReplicasAttribute(metadata, regions),
+            regions,
             this::refresh);
     this.placement = new Placement(metadata, new HomeChoice(metadata, regions, self));
     metadata.onForget(new Forgetting());

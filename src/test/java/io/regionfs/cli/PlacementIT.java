@@ -52,7 +52,13 @@ class PlacementIT extends SharedCluster {
     attributes(directory).delete(HOME);
     assertThat(home(write(directory.resolve("late")))).isEqualTo(home(early));
     assertThatThrownBy(() -> set(directory, "nowhere")).hasMessageContaining("Invalid argument");
-    assertThatThrownBy(() -> set(early, other)).hasMessageContaining("not permitted");
+    String first = home(early);
+    byte[] bytes = Files.readAllBytes(early);
+    set(early, other);
+    assertThat(home(early)).isEqualTo(other);
+    set(early, "here");
+    assertThat(home(early)).isEqualTo(first);
+    assertThat(early).hasBinaryContent(bytes);
   }
 
   @Test

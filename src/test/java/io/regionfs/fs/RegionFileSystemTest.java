@@ -377,7 +377,7 @@ class RegionFileSystemTest extends SharedPagesContract {
             refusal(
                 () ->
                     one.setXattr(inode, bytes("user.regionfs.home"), new byte[1], 0, Files.CALLER)))
-        .contains(Errno.EPERM);
+        .contains(Errno.EINVAL);
     assertThat(refusal(() -> one.xattr(inode, bytes("system.posix_acl_access"))))
         .contains(Errno.ENODATA);
     assertThat(
