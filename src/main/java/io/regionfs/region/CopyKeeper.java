@@ -193,7 +193,7 @@ public final class CopyKeeper implements AutoCloseable {
       copied.want(number);
       if (copied.maker().complete()) {
         hosts.incomplete().remove(inode);
-        if (!copied.isComplete()) { // lost again since
+        if (!copied.isComplete() || !copied.isInUse()) { // a copy was lost since, or it has moved
           hosts.incomplete(inode);
         }
       }

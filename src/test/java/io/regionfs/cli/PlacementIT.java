@@ -54,7 +54,8 @@ class PlacementIT extends SharedCluster {
     assertThatThrownBy(() -> set(directory, "nowhere")).hasMessageContaining("Invalid argument");
     String first = home(early);
     byte[] bytes = Files.readAllBytes(early);
-    set(early, other);
+    assertThatThrownBy(() -> set(early, other)).as("Java opens it").hasMessageContaining("busy");
+    cluster.exec(1, "setfattr", "-n", "user.regionfs.home", "-v", other, early).succeeded();
     assertThat(home(early)).isEqualTo(other);
     set(early, "here");
     assertThat(home(early)).isEqualTo(first);
