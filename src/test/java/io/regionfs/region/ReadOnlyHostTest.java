@@ -4,6 +4,7 @@ import static io.regionfs.region.LentMemoryFixture.pattern;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.Errno;
+import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.Attached;
@@ -116,6 +117,7 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setRecallWriteLease(1),
             HomeCallSender.to(1).setReturnWriteLease(WriteLeaseEnd.getDefaultInstance()),
             HomeCallSender.to(1).setRenumberCopy(1),
+            HomeCallSender.to(1).setAdoptCopy(AdoptCopy.getDefaultInstance()),
             HomeCallSender.to(1).setReplaceLost(Ping.getDefaultInstance()));
     Set<HomeCall.CallCase> untried = EnumSet.allOf(HomeCall.CallCase.class);
     for (HomeCall.Builder change : changes) {
