@@ -191,7 +191,6 @@ final class FileMover {
     long millis = TimeUnit.NANOSECONDS.toMillis(Math.max(waited / 100, Math.min(nanos, waited)));
     try {
       Thread.sleep(Math.max(LEAST_PAUSE_MILLIS, Math.min(millis, LONGEST_PAUSE_MILLIS)));
-
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

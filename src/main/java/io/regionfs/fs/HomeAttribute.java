@@ -68,7 +68,7 @@ final class HomeAttribute {
         .filter(
             node ->
                 wish.equals(HomeChoice.HERE) ? node.id().equals(self) : node.name().equals(wish))
-        .filter(node -> node.alive() && !node.readOnly() && !node.program())
+        .filter(ClusterNode::isLender)
         .map(ClusterNode::id)
         .findAny()
         .orElseThrow(

@@ -31,11 +31,14 @@ public record ClusterNode(
    * last sixteenth of the memory is for the files that are there already.
    */
   public boolean hasRoomFor(long bytes) {
-    return alive
-        && !readOnly
-        && !program
+    return isLender()
         && capacityBytes > 0
         && capacityBytes - usedBytes - bytes > capacityBytes / 16;
+  }
+
+  /** Whether it is up and a host that lends memory, even if none of that is free. */
+  public boolean isLender() {
+    return alive && !readOnly && !program;
   }
 
   /** The memory that it lends and no file uses. */

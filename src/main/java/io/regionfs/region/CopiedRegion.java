@@ -402,7 +402,6 @@ final class CopiedRegion {
       if (deleted) {
         dropGivenUp();
       }
-
     } finally {
       order.unlock();
     }

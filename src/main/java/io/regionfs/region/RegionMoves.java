@@ -185,7 +185,6 @@ public final class RegionMoves implements AutoCloseable {
       }
     }
     leave(inode, memory.find(inode).transit(), ask);
-
     synchronized (this) {
       left.add(ask.getTicket());
     }
