@@ -100,8 +100,8 @@ final class LeasedWrites {
     }
   }
 
-  /** Returns the lease. */
-  void close() {
+  /** Returns the lease, if there is one. Later writes may take another. */
+  void giveBack() {
     changing.lock();
     try {
       WriteLease held = lease;

@@ -61,7 +61,31 @@ public final class RegionCopy {
     return done;
   }
 
+  /**
+   * Copies a range to the same offset, without its holes, however small they are. Nobody may change
+   * the source meanwhile. Returns how much of the range is within the source.
+   *
+   * @param length at most the buffer's capacity
+   */
+  public int copyData(long offset, int length) {
+    int read = read(offset, length);
+    PageRuns data = source.dataIn(offset, read);
+    for (int run = 0; run < data.size(); run++) {
+      int start = data.start(run);
+      target.write(offset + start, buffer, start, data.end(run) - start);
+    }
+    return read;
+  }
+
   private int copyPiece(long from, long to, int length) {
+    int read = read(from, length);
+    // Not inside the sink: the source may hold its lock while it calls the sink.
+    target.write(to, buffer, 0, read);
+    return read;
+  }
+
+  /** Reads into the buffer, and returns the number of bytes. */
+  private int read(long from, int length) {
     int[] read = {0};
     source.read(
         from,
@@ -73,8 +97,6 @@ public final class RegionCopy {
           }
           read[0] = count;
         });
-    // Not inside the sink: the source may hold its lock while it calls the sink.
-    target.write(to, buffer, 0, read[0]);
     return read[0];
   }
 
@@ -86,7 +108,7 @@ public final class RegionCopy {
     if (length < HOLE_BYTES || from < dataEnd) {
       return 0;
     }
-    long data = next(source, from, false, Long.MAX_VALUE);
+    long data = nextData(from);
     if (data == from) {
       dataEnd = next(source, from, true, from);
       return 0;
@@ -95,6 +117,11 @@ public final class RegionCopy {
     long targetEnd = next(target, to, false, Long.MAX_VALUE);
     long hole = Math.min(length, Math.min(sourceEnd - from, targetEnd - to));
     return hole < HOLE_BYTES ? 0 : hole;
+  }
+
+  /** Where the source has data at or after an offset; {@link Long#MAX_VALUE} if nowhere. */
+  public long nextData(long from) {
+    return next(source, from, false, Long.MAX_VALUE);
   }
 
   private static long next(Region region, long offset, boolean hole, long otherwise) {

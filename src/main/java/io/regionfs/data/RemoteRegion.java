@@ -378,6 +378,7 @@ final class RemoteRegion implements Region {
 
   @Override
   public RegionStat finalStat() {
+    returnLease();
     if (writer.takeAskedAhead()) {
       HomeReply unused = untilAnswered(trim());
       forget(stat().size(), Long.MAX_VALUE);
@@ -446,6 +447,12 @@ final class RemoteRegion implements Region {
     return untilAnswered(HomeCall.newBuilder().setSeek(seek)).getOffset();
   }
 
+  @Override
+  public PageRuns dataIn(long offset, int length) {
+    long end = offset + length;
+    return untilDone(transfer -> transfer.expose(offset, end, end, false)).runsIn(offset, end);
+  }
+
   private void change(HomeCall.Builder call, long bytes) {
     HomeReply unused = untilAnswered(call, bytes);
   }
@@ -474,11 +481,16 @@ final class RemoteRegion implements Region {
     return new Local(buffer.address() + position, buffer.key());
   }
 
+  /** The home then frees what was allocated ahead of the writes under the lease. */
+  private void returnLease() {
+    if (leased != null) {
+      leased.giveBack();
+    }
+  }
+
   @Override
   public void close() {
-    if (leased != null) {
-      leased.close();
-    }
+    returnLease();
     if (writer.takeAskedAhead()) {
       tell(trim());
     }

@@ -154,7 +154,7 @@ final class Arrival {
     Outcome outcome = Outcome.STAYS;
     Attributes file;
     try {
-      copy(region, stat.size(), urgent);
+      copy(region, stat, urgent);
       stat = stopWrites(); // the times are final now
       new LocalRegion(region).truncate(stat.size());
       region.slot().setTimes(stat);
@@ -184,7 +184,9 @@ final class Arrival {
     return stat;
   }
 
-  private void copy(LentRegion region, long size, boolean urgent) {
+  /** Keeps holes of any size: those between stripes would multiply the memory of a file. */
+  private void copy(LentRegion region, RegionStat stat, boolean urgent) {
+    long size = stat.size();
     Throttle throttle = new Throttle();
     LocalRegion target = LocalRegion.patient(region, memory.traffic());
     target.truncate(size);
@@ -192,19 +194,28 @@ final class Arrival {
     try (Region source = open();
         TransferBuffer buffer = others.newBuffer(TRANSFER_BYTES);
         PieceReader reader = new PieceReader(source, region, others)) {
-      RegionCopy sparse = new RegionCopy(source, target, buffer);
-      long dataEnd = 0;
+      RegionCopy buffered = new RegionCopy(source, target, buffer);
+      // Most files are small and have no holes. They cost no calls for finding these.
+      long dataEnd = size < Pages.HUGE_BYTES && stat.allocatedBytes() >= size ? size : 0;
       for (long done = 0; done < size; ) {
-        long length = Math.min(PIECE_BYTES - done % PIECE_BYTES, size - done);
-        if (dataEnd < done + length && length >= Pages.HUGE_BYTES) {
-          dataEnd = source.seek(done, true);
+        if (done >= dataEnd) {
+          done = buffered.nextData(done);
+          if (done >= size) {
+            break;
+          }
+          dataEnd = Math.min(size, source.seek(done, true));
         }
-        if (dataEnd >= done + length) {
+        long length = Math.min(PIECE_BYTES - done % PIECE_BYTES, dataEnd - done);
+        if (length >= Pages.HUGE_BYTES) {
           target.reserve(done, length);
           reader.begin(done, (int) length);
           memory.traffic().written(length);
         } else {
-          length = sparse.copy(done, done, length);
+          // Where there is a small hole, there are probably many.
+          length =
+              dataEnd < size && dataEnd - done < TRANSFER_BYTES
+                  ? buffered.copyData(done, TRANSFER_BYTES)
+                  : buffered.copy(done, done, length);
           if (length == 0) {
             throw new FsException(Errno.EIO, "the file ends at " + done + " instead of " + size);
           }

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -24,6 +25,9 @@ import org.junit.jupiter.api.Test;
 @SuppressWarnings("MustBeClosedChecker") // closed after each test
 class MovingRegionTest {
   private static final InodeId INODE = new InodeId(1);
+
+  /** After this time there are pauses between moves. Without any, writers may wait for minutes. */
+  private static final long RELENTLESS_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   abstract static class WhileItMoves extends SharedRegionContract {
     private final DeviceUnderTest device;
@@ -50,8 +54,12 @@ class MovingRegionTest {
     }
 
     private void moveOnAndOn() {
+      long start = System.nanoTime();
       try {
         while (!over.get()) {
+          if (System.nanoTime() - start > RELENTLESS_NANOS) {
+            Thread.sleep(ThreadLocalRandom.current().nextInt(20));
+          }
           if (homes.move(INODE).isEmpty()) {
             moves.incrementAndGet();
           }
@@ -141,6 +149,28 @@ class MovingRegionTest {
   }
 
   @Test
+  void smallHolesTakeNoMemoryAfterAMove() throws Exception {
+    byte[] data = RegionBytes.pattern(100, 1);
+    byte[] whole = new byte[1 << 20];
+    try (DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
+        MovingHomes homes = new MovingHomes(device)) {
+      Regions one = homes.regionsAt(MovingHomes.ONE);
+      try (RegionBytes bytes = new RegionBytes(one);
+          Region region = one.open(INODE, MovingHomes.ONE, true)) {
+        region.truncate(whole.length);
+        for (int start : new int[] {70_000, 200_000, 800_000}) {
+          bytes.write(region, start, data);
+          System.arraycopy(data, 0, whole, start, data.length);
+        }
+        long allocated = region.stat().allocatedBytes();
+        assertThat(homes.move(INODE)).isEmpty();
+        assertThat(region.stat().allocatedBytes()).isEqualTo(allocated);
+        assertThat(bytes.read(region, 0, whole.length)).isEqualTo(whole);
+      }
+    }
+  }
+
+  @Test
   void aLargeFileArrivesWithItsHoles() throws Exception {
     int mib = 1 << 20;
     int[] starts = {0, 7 * mib, 30 * mib, 38 * mib + 5000};
@@ -161,8 +191,7 @@ class MovingRegionTest {
       try (RegionBytes bytes = new RegionBytes(two);
           Region region = two.open(INODE, MovingHomes.TWO, false)) {
         assertThat(region.stat().size()).isEqualTo(starts[3] + data.length);
-        // Small parts of holes are copied as zeros.
-        assertThat(region.stat().allocatedBytes()).isBetween(allocated, allocated + 4L * mib);
+        assertThat(region.stat().allocatedBytes()).isEqualTo(allocated);
         for (int start : starts) {
           boolean overwritten = start == 0; // its last bytes are those of the next part
           int length = overwritten ? starts[1] : data.length;

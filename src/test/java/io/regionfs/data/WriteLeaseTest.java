@@ -71,6 +71,19 @@ class WriteLeaseTest {
     }
   }
 
+  @Test
+  void memoryAheadOfWritesDoesNotCountInTheEnd() throws Exception {
+    Regions regions = homes.regionsAt(writer);
+    try (RegionBytes bytes = new RegionBytes(regions);
+        Region region = regions.open(INODE, ONE, false)) {
+      for (int i = 0; i < 200; i++) {
+        bytes.write(region, (long) i * BLOCK, block(i));
+      }
+      assertThat(region.stat().allocatedBytes()).isGreaterThan(200L * BLOCK);
+      assertThat(region.finalStat().allocatedBytes()).isEqualTo(200L * BLOCK);
+    }
+  }
+
   /** Two copies get them at the same time. */
   @Test
   void largeWritesReachAllCopies() throws Exception {
