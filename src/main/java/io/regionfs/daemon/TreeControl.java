@@ -131,7 +131,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
       try {
         metadata.forget(node.id());
       } catch (FsException e) {
-        throw new CommandException(name + " stays: " + e.getMessage() + cure(e.errno(), node), e);
+        throw new CommandException(name + " stays: " + e.detail() + cure(e.errno(), node), e);
       }
     }
     return Map.of();
@@ -139,7 +139,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
 
   private static String cure(Errno errno, ClusterNode node) {
     return switch (errno) {
-      case ENOTEMPTY -> ": remove them first; 'regionfs find --away' lists them";
+      case ENOTEMPTY -> ": first remove the files that 'regionfs find --away' lists";
       case EBUSY ->
           node.alive() ? ": unmount it first" : " ('regionfs meta release " + node.name() + "')";
       default -> "";

@@ -148,6 +148,7 @@ public final class Membership implements AutoCloseable {
             .setProgram(identity.program)
             .setFollowsFiles(true)
             .setKnowsCopies(true)
+            .setStaysForCopies(true)
             .setVersion(Release.version())
             .build();
     Request.Builder request = Request.newBuilder();

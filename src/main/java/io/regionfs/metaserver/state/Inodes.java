@@ -34,6 +34,9 @@ public final class Inodes {
   /** The number of inodes by home. A striped file counts at each node that has stripes of it. */
   private final Map<Integer, Integer> countByHome = new HashMap<>();
 
+  /** The number of copies that count, by the node that has them. */
+  private final Map<Integer, Integer> copiesByHost = new HashMap<>();
+
   private int striped;
 
   private final Interner<Xattrs> sharedXattrs = new Interner<>();
@@ -201,9 +204,19 @@ public final class Inodes {
     striped += hosts.isEmpty() ? 0 : change;
     for (int host : hosts) {
       if (host != inode.home) {
-        countByHome.merge(host, change, (before, now) -> before + now == 0 ? null : before + now);
+        count(countByHome, host, change);
       }
     }
+  }
+
+  private void countCopies(Inode inode, int change) {
+    for (int host : CopyCommands.hosts(inode)) {
+      count(copiesByHost, host, change);
+    }
+  }
+
+  private static void count(Map<Integer, Integer> counts, int host, int change) {
+    counts.merge(host, change, (before, now) -> before + now == 0 ? null : before + now);
   }
 
   /**
@@ -236,12 +249,14 @@ public final class Inodes {
 
   void setXattrs(Inode inode, Xattrs xattrs) {
     touch(inode);
+    countCopies(inode, -1);
     if (xattrs.isEmpty()) {
       inode.xattrs = null;
     } else {
       boolean small = xattrs.totalBytes() <= MAX_SHARED_BYTES;
       inode.xattrs = small ? sharedXattrs.of(xattrs) : xattrs;
     }
+    countCopies(inode, 1);
   }
 
   /**
@@ -311,6 +326,7 @@ public final class Inodes {
     delegations.remove(inode.id);
     quotas.removed(inode);
     countStripes(inode, -1);
+    countCopies(inode, -1);
     countByHome.computeIfPresent(inode.home, (home, count) -> count == 1 ? null : count - 1);
     if (inode.home == 0) {
       return Removal.getDefaultInstance();
@@ -384,6 +400,10 @@ public final class Inodes {
   /** The number of inodes whose home is this node. */
   int countAtHome(int node) {
     return countByHome.getOrDefault(node, 0);
+  }
+
+  int copiesAt(int node) {
+    return copiesByHost.getOrDefault(node, 0);
   }
 
   /** Refuses names that no entry can have: ENAMETOOLONG, EINVAL. */

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The nodes that have joined. A node is identified by its key, which it keeps over restarts, and so
  * keeps its number. Two living nodes cannot have the same name. When a node joins, nodes that ended
- * more than a day ago are removed if they are the home of no inode. Their numbers are not given to
+ * more than a day ago are removed if they have the bytes of no file. Their numbers are not given to
  * other nodes.
  */
 public final class Nodes {
@@ -104,7 +104,7 @@ public final class Nodes {
   }
 
   /**
-   * Removes nodes that ended more than a day ago and are the home of no inode, except the one that
+   * Removes nodes that ended more than a day ago and have the bytes of no file, except the one that
    * is joining.
    */
   private void forget(long now, long joining) {
@@ -112,14 +112,23 @@ public final class Nodes {
     while (members.hasNext()) {
       Member member = members.next();
       boolean old = !member.living && now - member.ended > REMEMBERED_NANOS;
-      if (old && member.identity.getKey() != joining && !inodes.isHome(member.id)) {
+      boolean empty = !inodes.isHome(member.id) && copiesAt(member) == 0;
+      if (old && member.identity.getKey() != joining && empty) {
         members.remove();
         byKey.remove(member.identity.getKey());
       }
     }
   }
 
-  /** Removes a node that has ended. EBUSY if it has not, ENOTEMPTY if it is the home of files. */
+  /**
+   * A forgotten node gets another number when it returns, and drops its copies. These may be all
+   * that is left of their files.
+   */
+  private int copiesAt(Member member) {
+    return member.identity.getStaysForCopies() ? inodes.copiesAt(member.id) : 0;
+  }
+
+  /** Removes a node that has ended. EBUSY if it has not, ENOTEMPTY if it has bytes of files. */
   void forget(int id) {
     Member member = byId.get(id);
     if (member == null) {
@@ -132,6 +141,13 @@ public final class Nodes {
     if (files > 0) {
       throw new RefusedException(
           Errno.ENOTEMPTY, "the bytes of " + files + " files are in its memory");
+    }
+    if (copiesAt(member) > 0) {
+      throw new RefusedException(
+          Errno.ENOTEMPTY,
+          "it has copies of "
+              + copiesAt(member)
+              + " files. Their homes replace these soon, unless they are away too");
     }
     inodes.dropped(id, inodes.dead(id, Integer.MAX_VALUE));
     byId.remove(id);

@@ -18,6 +18,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetCopies;
 import io.regionfs.proto.SetXattr;
 import io.regionfs.proto.TakeHome;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -44,6 +45,7 @@ class CopyCommandsTest {
             .setDataAddress("127.0.0.1:" + key)
             .setFollowsFiles(true)
             .setKnowsCopies(knowsCopies)
+            .setStaysForCopies(knowsCopies)
             .build();
     assertThat(tree.run(Operation.newBuilder().setAddNode(node)).getErrno()).isZero();
   }
@@ -81,6 +83,35 @@ class CopyCommandsTest {
     assertThat(now.getHome()).isEqualTo(2);
     assertThat(now.getCopiesList()).isEmpty();
     assertThat(errno(copies(file, HOME, 3))).as("of the former home").isEqualTo(Errno.ESTALE);
+  }
+
+  @Test
+  void aHostIsNotForgottenWhileItHasCopies() {
+    long replaced = inode(tree.file(ROOT, "replaced"));
+    copies(replaced, HOME, 2);
+    copies(inode(tree.file(ROOT, "removed")), HOME, 2, 3);
+    end(2);
+    Operation.Builder forget = Operation.newBuilder().setForgetNode(2);
+
+    assertThat(errno(tree.run(forget))).isEqualTo(Errno.ENOTEMPTY);
+    copies(replaced, HOME, 3);
+    assertThat(tree.run(forget).getDetail()).contains("copies of 1 files");
+    tree.unlink(ROOT, "removed");
+    assertThat(tree.run(forget).getErrno()).isZero();
+  }
+
+  @Test
+  void aHostWithCopiesKeepsItsNumberAfterDays() {
+    copies(inode(tree.file(ROOT, "file")), HOME, 2);
+    end(2);
+    end(3);
+    tree.later(Duration.ofDays(2));
+
+    join(4, true);
+
+    assertThat(tree.namespace.nodes().all())
+        .extracting(Nodes.Member::id)
+        .containsExactly(HOME, 2, 4);
   }
 
   @Test

@@ -26,6 +26,7 @@ import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.SetQuota;
 import io.regionfs.proto.SetXattr;
 import io.regionfs.proto.Settle;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -57,6 +58,10 @@ public final class Tree {
   Reply run(Command command) {
     history.add(command);
     return namespace.apply(command);
+  }
+
+  void later(Duration time) {
+    seconds += time.toSeconds();
   }
 
   /** The time of the last command. */
