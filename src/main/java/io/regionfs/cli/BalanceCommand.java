@@ -4,9 +4,12 @@ import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.ControlClient;
 import java.io.PrintWriter;
 import java.nio.file.Path;
-import java.util.HashMap;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -34,16 +37,21 @@ final class BalanceCommand implements Callable<Integer> {
       description = "Where RegionFS is mounted. Default: the only mount.")
   private @Nullable Path directory;
 
-  /** The hosts that lend memory, by their numbers. */
-  private final Map<Long, Host> hosts = new HashMap<>();
+  /** The hosts that lend memory. */
+  private final List<Host> hosts = new ArrayList<>();
+
+  /** Inodes, because a file may have several names. */
+  private final Set<Long> moved = new HashSet<>();
 
   /** A host, with how many bytes it should give away; negative: it should get them. */
   private static final class Host {
+    private final long id;
     private final String name;
     private final long tolerated;
     private long surplus;
 
-    private Host(String name, long capacity, long surplus) {
+    private Host(long id, String name, long capacity, long surplus) {
+      this.id = id;
       this.name = name;
       this.tolerated = (long) (capacity * TOLERANCE);
       this.surplus = surplus;
@@ -82,10 +90,9 @@ final class BalanceCommand implements Callable<Integer> {
     for (Object one : StatusText.list(answer, "hosts")) {
       if (lends(one) && one instanceof Map<?, ?> host) {
         long lent = number(one, "capacityBytes");
-        long share = (long) ((double) lent / capacity * used);
-        hosts.put(
-            number(one, "id"),
-            new Host(String.valueOf(host.get("name")), lent, number(one, "usedBytes") - share));
+        long share = Math.round((double) lent / capacity * used);
+        String name = String.valueOf(host.get("name"));
+        hosts.add(new Host(number(one, "id"), name, lent, number(one, "usedBytes") - share));
       }
     }
   }
@@ -100,23 +107,29 @@ final class BalanceCommand implements Callable<Integer> {
     return host instanceof Map<?, ?> one && one.get(key) instanceof Long number ? number : 0;
   }
 
-  /** Moves the file if its host is too full, and another one will still be emptier afterwards. */
+  /**
+   * Moves the bytes that the fullest of a file's hosts has, if that host is too full and another
+   * one will still be emptier afterwards.
+   */
   private void consider(TreeWalk.Found found, FileMover mover) {
-    Host home = hosts.get(found.home());
     long bytes = found.bytes() / Math.max(1, found.stripeHosts().size());
-    if (home == null || bytes == 0 || home.surplus <= home.tolerated || bytes > home.surplus) {
-      return;
-    }
-    Host target = home;
-    for (Map.Entry<Long, Host> host : hosts.entrySet()) {
-      if (!found.hasBytesAt(host.getKey()) && host.getValue().surplus < target.surplus) {
-        target = host.getValue();
+    Host source = null;
+    Host target = null;
+    for (Host host : hosts) {
+      if (!found.hasBytesAt(host.id)) {
+        target = target == null || host.surplus < target.surplus ? host : target;
+      } else if (host.surplus > host.tolerated) {
+        source = source == null || host.surplus > source.surplus ? host : source;
       }
     }
-    if (target.surplus + bytes <= 0) {
-      home.surplus -= bytes;
+    if (source != null
+        && target != null
+        && bytes > 0
+        && bytes <= Math.min(source.surplus, -target.surplus)
+        && moved.add(found.inode())) {
+      source.surplus -= bytes;
       target.surplus += bytes;
-      MoveCommand.move(mover, found, target.name);
+      MoveCommand.move(mover, found, target.name, source.id);
     }
   }
 }

@@ -41,7 +41,6 @@ record HostDrain(RunningMounts.Entry node, String host) {
    * @throws CommandException if files are left
    */
   void run(PrintWriter out, PrintWriter err) {
-
     long files = 0;
     long bytes = 0;
     FileMover mover;
@@ -49,7 +48,6 @@ record HostDrain(RunningMounts.Entry node, String host) {
     do {
       mover = new FileMover(node, err);
       moveAll(mover);
-
       files += mover.files();
       bytes += mover.bytes();
     } while (++round < ROUNDS && (mover.files() > 0 || mayMoveLater(mover)));
@@ -80,15 +78,18 @@ record HostDrain(RunningMounts.Entry node, String host) {
   private void moveAll(FileMover mover) {
     Map<String, ?> answer = takeNoFiles(true);
     long id = answer.get("id") instanceof Long number ? number : 0;
+    Set<Object> remaining = new HashSet<>(StatusText.list(answer, "remaining"));
     Set<Long> seen = new HashSet<>(); // a file may have several names
     TreeWalk.below(
         MountedPath.ofDirectory(node.mountPoint()),
         found -> {
-          if (found.hasBytesAt(id) && seen.add(found.inode())) {
+          // Only the host knows of a copy that is still being made there.
+          boolean isThere = found.hasBytesAt(id) || remaining.contains(found.inode());
+          if (isThere && seen.add(found.inode())) {
             MoveCommand.move(mover, found, "", id);
           }
         });
-    for (Object other : StatusText.list(answer, "remaining")) {
+    for (Object other : remaining) {
       if (other instanceof Long inode && seen.add(inode)) {
         mover.move("an open file without a name (inode " + inode + ")", inode, "", id);
       }

@@ -82,10 +82,7 @@ final class MoveControl {
    *     where, and where it has begun
    */
   Map<String, @Nullable Object> move(Map<String, @Nullable Object> request) {
-    List<ClusterNode> lenders =
-        metadata.nodes().stream()
-            .filter(node -> node.alive() && !node.readOnly() && !node.program())
-            .toList();
+    List<ClusterNode> lenders = metadata.nodes().stream().filter(ClusterNode::isLender).toList();
     forgetOthers(lenders);
     List<Map<String, @Nullable Object>> reports = new ArrayList<>();
     for (Wanted file : files(request.get("files"))) {
@@ -147,7 +144,7 @@ final class MoveControl {
       }
       Attributes file = metadata.attributes(new InodeId(wanted.inode));
       NodeId from = wanted.from == 0 ? file.home() : new NodeId((int) wanted.from);
-      if (file.type() != FileType.FILE || !hasBytes(from, file)) {
+      if (file.type() != FileType.FILE || !(hasBytes(from, file) || lacksCopy(file))) {
         return skipped("gone");
       }
       ClusterNode node = target.isEmpty() ? withRoom(file, from, lenders) : host(target, lenders);
@@ -158,7 +155,6 @@ final class MoveControl {
       if (from.equals(node.id())) {
         return report(target, finished(0, "").setSize(file.size()), 0);
       }
-
       return report(target, takeOver(wanted, from.value(), node), from.value());
     } catch (FsException e) {
       return e.errno() == Errno.ENOENT && wanted.from != 0
@@ -169,6 +165,11 @@ final class MoveControl {
 
   private static boolean hasBytes(NodeId host, Attributes file) {
     return file.isAt(host) || file.copies().hosts().contains(host);
+  }
+
+  /** The service does not know where a copy is being made. The file's home does. */
+  private static boolean lacksCopy(Attributes file) {
+    return file.copies().hosts().size() + 1 < file.copies().wanted();
   }
 
   /**
@@ -196,15 +197,20 @@ final class MoveControl {
   }
 
   /**
-   * A host with room for the file. If there is none, one with a copy can become the home. Null if
-   * only a copy is to move, and no host can take it.
+   * A host with room for the file, or for one host's stripes. If there is none, one with a copy can
+   * become the home. Null if only a copy is to move, and no host can take it.
    */
   private static @Nullable ClusterNode withRoom(
       Attributes file, NodeId from, List<ClusterNode> lenders) {
-    List<ClusterNode> possible =
+    List<ClusterNode> others =
         lenders.stream()
-            .filter(node -> !hasBytes(node.id(), file) && node.freeBytes() > file.allocatedBytes())
+            .filter(node -> !node.id().equals(from) && !hasBytes(node.id(), file))
             .toList();
+    if (others.isEmpty() && file.stripes().exist()) {
+      throw new FsException(Errno.ENOSPC, "all other hosts have stripes of it already: add a host");
+    }
+    long share = file.allocatedBytes() / Math.max(1, file.stripes().hosts().size());
+    List<ClusterNode> possible = others.stream().filter(node -> node.freeBytes() > share).toList();
     if (!possible.isEmpty()) {
       return anyOf(possible);
     }
@@ -219,7 +225,6 @@ final class MoveControl {
 
   /** One of the hosts, the more probably the more room it has. */
   private static ClusterNode anyOf(List<ClusterNode> possible) {
-
     long at =
         ThreadLocalRandom.current()
             .nextLong(possible.stream().mapToLong(ClusterNode::freeBytes).sum());

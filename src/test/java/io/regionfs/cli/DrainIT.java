@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -129,6 +131,54 @@ class DrainIT extends SharedCluster {
   }
 
   @Test
+  void aCopyThatIsBeingMadeLeavesToo() throws Exception {
+    Files.write(cluster.mnt(3).resolve("ballast"), new byte[8 << 20]);
+    Path file = Files.write(cluster.mnt(2).resolve("file"), new byte[16 << 20]);
+    awaitUsed(2, 24);
+    cluster.cluster("slow", 1, 30).succeeded();
+    try {
+      cluster.exec(2, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, file).succeeded();
+      Shell.await("it has begun", () -> held(1) == 1);
+
+      assertThat(drain().out()).startsWith("1 file with");
+    } finally {
+      cluster.cluster("heal", 1).succeeded();
+    }
+
+    assertThat(cluster.exec(2, Shell.REGIONFS, "region", file).out()).contains("host-3; asked for");
+    Shell.await("nothing is left", () -> held(1) == 0);
+    cluster.exec(2, Shell.REGIONFS, "check", file).succeeded();
+  }
+
+  @Test
+  void balanceMovesCopiesToo() throws Exception {
+    Path ballast = Files.write(cluster.mnt(3).resolve("ballast"), new byte[32 << 20]);
+    awaitUsed(1, 32);
+    Path copied = directory("copied", 1, 2);
+    for (int i = 0; i < 6; i++) {
+      Files.write(copied.resolve("file" + i), new byte[4 << 20]);
+    }
+    Files.delete(ballast);
+    awaitUsed(3, 48);
+    assertThat(held(2)).isEqualTo(6);
+
+    cluster.exec(3, Shell.REGIONFS, "balance", cluster.mnt(3)).succeeded();
+
+    for (int host = 1; host <= 3; host++) {
+      int one = host;
+      Shell.await("it has a third", () -> cluster.counter(one, "regions", "own") + held(one) == 4);
+    }
+    cluster.exec(3, Shell.REGIONFS, "check", copied).succeeded();
+  }
+
+  /** Waits until a host knows that the cluster uses so much memory. */
+  private void awaitUsed(int host, long mebibytes) throws Exception {
+    Shell.await(
+        "it knows how full all are",
+        () -> cluster.counter(host, "capacity", "clusterUsedBytes") == mebibytes << 20);
+  }
+
+  @Test
   void aCopyWaitsUntilAHostHasRoomForIt() throws Exception {
     for (int host = 1; host <= 3; host++) {
       Files.write(cluster.mnt(host).resolve("file" + host), new byte[40 << 20]);
@@ -149,13 +199,36 @@ class DrainIT extends SharedCluster {
     cluster.exec(1, Shell.REGIONFS, "check", file).succeeded();
   }
 
+  /** The path of a new file whose first stripe is at host 1. */
+  private Path stripedOver(int hosts) throws Exception {
+    Path striped = Files.createDirectory(cluster.mnt(1).resolve("striped"));
+    cluster.exec(1, "setfattr", "-n", "user.regionfs.stripe", "-v", hosts, striped).succeeded();
+    return striped.resolve("file");
+  }
+
+  @Test
+  void stripesOfAFileThatIsLargerThanAnyHostLeave() throws Exception {
+    byte[] bytes = new byte[80 << 20];
+    new Random(1).nextBytes(bytes);
+    Path file = Files.write(stripedOver(2), bytes);
+    assertThat(drain().out()).contains("has left host-1");
+    Shell.await("nothing is left", () -> cluster.counter(1, "regions", "own") == 0);
+    assertThat(Arrays.mismatch(Files.readAllBytes(file), bytes)).isEqualTo(-1);
+  }
+
+  @Test
+  void stripesStayIfAllHostsHaveSome() throws Exception {
+    Path file = Files.writeString(stripedOver(3), "text");
+    Shell.Result result = cluster.exec(3, Shell.REGIONFS, "drain", "host-1", cluster.mnt(3));
+    assertThat(result.exit()).isEqualTo(1);
+    assertThat(result.err()).contains("all other hosts have stripes of it already");
+    assertThat(file).hasContent("text");
+  }
+
   @Test
   void aStripedFileGetsNoCopies() throws Exception {
-    Path striped = Files.createDirectory(cluster.mnt(3).resolve("striped"));
-    cluster.exec(3, "setfattr", "-n", "user.regionfs.stripe", "-v", 2, striped).succeeded();
-    Path file = Files.writeString(striped.resolve("file"), "text");
-
-    assertThat(cluster.exec(3, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, file).err())
+    Path file = Files.writeString(stripedOver(2), "text");
+    assertThat(cluster.exec(1, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, file).err())
         .contains("Invalid argument");
   }
 }
