@@ -52,7 +52,8 @@ final class UnmountWarnings {
                   ? "they lose all files"
                   : "they wait until it is mounted again with the same --state-dir and --listen"));
     }
-    if (StatusText.map(status, "regions").get("own") instanceof Long files && files > 0) {
+    long files = count(status, "regions", "own") - count(status, "copies", "copiedFiles");
+    if (files > 0) {
       lines.add(
           files
               + (files == 1 ? " file has its" : " files have their")
@@ -63,6 +64,10 @@ final class UnmountWarnings {
                   : " cannot use them until it is mounted again (--drain moves them away first)"));
     }
     return lines;
+  }
+
+  private static long count(Map<String, @Nullable Object> status, String part, String name) {
+    return StatusText.map(status, part).get(name) instanceof Long number ? number : 0;
   }
 
   private static boolean isOther(Map<?, ?> node, @Nullable Object self) {

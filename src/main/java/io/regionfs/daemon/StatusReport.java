@@ -87,6 +87,7 @@ final class StatusReport {
     CopyRepairs repairs = lent.copyRepairs();
     Map<String, @Nullable Object> copies = new LinkedHashMap<>();
     copies.put("held", lent.heldCopyCount());
+    copies.put("copiedFiles", lent.copiedRegionCount());
     copies.put("incompleteFiles", repairs.regions());
     copies.put("missingBytes", repairs.bytes());
     return copies;

@@ -157,6 +157,22 @@ public final class CopyKeeper implements AutoCloseable {
     succession.replaceAllLost(); // not by the timer, which a silent home would keep waiting
   }
 
+  /** As {@link LentMemory#copiedRegionCount}. */
+  int copiedRegionCount() {
+    int count = 0;
+    for (InodeId inode : wanted.keySet()) {
+      CopiedRegion copied = copiesOf(inode);
+      count += copied != null && copied.copies().stream().anyMatch(Copy::counts) ? 1 : 0;
+    }
+    return count;
+  }
+
+  /** Null if the region is gone, or has no copies. */
+  private @Nullable CopiedRegion copiesOf(InodeId inode) {
+    LentRegion region = memory.findOrNull(inode);
+    return region == null ? null : region.changes().copies();
+  }
+
   /** What is left to do until all regions of this home have their copies. */
   CopyRepairs repairs() {
     int regions = 0;
@@ -329,8 +345,7 @@ public final class CopyKeeper implements AutoCloseable {
     }
     int count = Math.min(LOOKED_AT, next.size());
     for (InodeId inode : next.subList(0, count)) {
-      LentRegion region = memory.findOrNull(inode);
-      CopiedRegion copied = region == null ? null : region.changes().copies();
+      CopiedRegion copied = copiesOf(inode);
       if (copied != null) {
         logged(copied.maker()::check);
       }

@@ -625,6 +625,11 @@ public final class LentMemory implements Regions {
     return held.all().size();
   }
 
+  /** How many regions of this home outlive it, because another host has a copy that counts. */
+  public int copiedRegionCount() {
+    return keeper().copiedRegionCount();
+  }
+
   public CopyRepairs copyRepairs() {
     return keeper().repairs();
   }

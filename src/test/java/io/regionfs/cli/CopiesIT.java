@@ -83,6 +83,14 @@ class CopiesIT {
       assertThat(checked.out()).contains("22 files with copies");
       Shell.await("there are two again", () -> hasACopy(cluster, elsewhere.resolve("numbers")));
       cluster.exec(2, Shell.REGIONFS, "check", elsewhere.resolve("numbers")).succeeded();
+
+      // Only files without copies are missed when their host is unmounted.
+      Files.writeString(cluster.mnt(3).resolve("safe/last"), "copied");
+      Files.writeString(cluster.mnt(3).resolve("single"), "not copied");
+      Shell.await("all have copies", () -> cluster.counter(3, "copies", "incompleteFiles") == 0);
+      assertThat(cluster.exec(3, Shell.REGIONFS, "umount", cluster.mnt(3)).succeeded().err())
+          .contains("1 file has its bytes in this host's memory");
+      assertThat(elsewhere.resolve("last")).hasContent("copied");
     }
   }
 }
