@@ -4,6 +4,7 @@ import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
 import io.regionfs.fuse.FuseMount;
 import io.regionfs.meta.Membership;
+import io.regionfs.region.CopyKeeper;
 import io.regionfs.region.CopyRepairs;
 import io.regionfs.region.HomeHandler;
 import io.regionfs.region.LentMemory;
@@ -84,10 +85,11 @@ final class StatusReport {
   }
 
   private Map<String, @Nullable Object> copies() {
-    CopyRepairs repairs = lent.copyRepairs();
+    CopyKeeper keeper = lent.keeper();
+    CopyRepairs repairs = keeper.repairs();
     Map<String, @Nullable Object> copies = new LinkedHashMap<>();
-    copies.put("held", lent.heldCopyCount());
-    copies.put("copiedFiles", lent.copiedRegionCount());
+    copies.put("held", keeper.heldCopyCount());
+    copies.put("copiedFiles", keeper.copiedRegionCount());
     copies.put("incompleteFiles", repairs.regions());
     copies.put("missingBytes", repairs.bytes());
     return copies;

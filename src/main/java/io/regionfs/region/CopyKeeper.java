@@ -157,8 +157,13 @@ public final class CopyKeeper implements AutoCloseable {
     succession.replaceAllLost(); // not by the timer, which a silent home would keep waiting
   }
 
-  /** As {@link LentMemory#copiedRegionCount}. */
-  int copiedRegionCount() {
+  /** How many copies this host has of regions of other homes. */
+  public int heldCopyCount() {
+    return memory.heldCopies().all().size();
+  }
+
+  /** How many regions of this home outlive it, because another host has a copy that counts. */
+  public int copiedRegionCount() {
     int count = 0;
     for (InodeId inode : wanted.keySet()) {
       CopiedRegion copied = copiesOf(inode);
@@ -174,7 +179,7 @@ public final class CopyKeeper implements AutoCloseable {
   }
 
   /** What is left to do until all regions of this home have their copies. */
-  CopyRepairs repairs() {
+  public CopyRepairs repairs() {
     int regions = 0;
     long bytes = 0;
     for (InodeId inode : hosts.incomplete()) {

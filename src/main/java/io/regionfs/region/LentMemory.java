@@ -388,7 +388,8 @@ public final class LentMemory implements Regions {
     return region != null && region.changes().copies() != null;
   }
 
-  CopyKeeper keeper() {
+  /** EOPNOTSUPP until this host can reach others. */
+  public CopyKeeper keeper() {
     CopyKeeper keeper = copies;
     if (keeper == null) {
       throw new FsException(Errno.EOPNOTSUPP, "this host cannot make copies");
@@ -618,20 +619,6 @@ public final class LentMemory implements Regions {
     return Stream.concat(regions.keySet().stream(), held.all().keySet().stream())
         .limit(most)
         .toList();
-  }
-
-  /** How many copies this host has of regions of other homes. */
-  public int heldCopyCount() {
-    return held.all().size();
-  }
-
-  /** How many regions of this home outlive it, because another host has a copy that counts. */
-  public int copiedRegionCount() {
-    return keeper().copiedRegionCount();
-  }
-
-  public CopyRepairs copyRepairs() {
-    return keeper().repairs();
   }
 
   /** The memory that this host offers to files, with what they use already. */
