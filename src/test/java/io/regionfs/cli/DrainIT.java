@@ -2,10 +2,10 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -102,12 +102,7 @@ class DrainIT extends SharedCluster {
       Files.createDirectory(plain.resolve("stop"));
       Files.createDirectory(copied.resolve("stop"));
     }
-    for (Process program : programs) {
-      assertThat(program.waitFor(60, TimeUnit.SECONDS)).isTrue();
-      assertThat(new String(program.getErrorStream().readAllBytes(), StandardCharsets.UTF_8))
-          .isEmpty();
-      assertThat(program.exitValue()).isZero();
-    }
+    Shell.awaitSuccess(List.of(programs));
   }
 
   @Test

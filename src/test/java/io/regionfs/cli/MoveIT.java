@@ -3,7 +3,6 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -108,12 +107,7 @@ class MoveIT extends SharedCluster {
     } finally {
       Files.createFile(stop);
     }
-    for (Process program : programs) {
-      assertThat(program.waitFor(60, TimeUnit.SECONDS)).isTrue();
-      assertThat(new String(program.getErrorStream().readAllBytes(), StandardCharsets.UTF_8))
-          .isEmpty();
-      assertThat(program.exitValue()).isZero();
-    }
+    Shell.awaitSuccess(programs);
   }
 
   @Test

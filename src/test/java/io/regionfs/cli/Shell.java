@@ -123,4 +123,14 @@ final class Shell {
       TimeUnit.MILLISECONDS.sleep(20);
     }
   }
+
+  /** Waits until the programs have ended, each with exit code 0 and without a complaint. */
+  static void awaitSuccess(List<Process> programs) throws IOException, InterruptedException {
+    for (Process program : programs) {
+      assertThat(program.waitFor(60, TimeUnit.SECONDS)).isTrue();
+      assertThat(new String(program.getErrorStream().readAllBytes(), StandardCharsets.UTF_8))
+          .isEmpty();
+      assertThat(program.exitValue()).isZero();
+    }
+  }
 }
