@@ -47,7 +47,8 @@ final class HostCommand implements Runnable {
       description = {
         "Remove a host that will not come back from the lists.",
         "%nA host that is the home of files stays until they are removed, and one with copies until"
-            + " others replace them. A forgotten host can join again. Hosts without files are forgotten by themselves after a day.%n"
+            + " others replace them. A forgotten host can join again. Hosts without files are"
+            + " forgotten by themselves after a day.%n"
       })
   int forget(
       @Parameters(paramLabel = "NAME", description = "The host's name, as in 'host list'.")
