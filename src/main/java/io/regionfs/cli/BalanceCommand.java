@@ -79,32 +79,27 @@ final class BalanceCommand implements Callable<Integer> {
   private void find(MountedPath root) {
     Map<String, ?> answer =
         ControlClient.ask(root.node(), Map.of("command", "hosts"), StatusCommand.DEADLINE);
+    List<Map<?, ?>> lenders = new ArrayList<>();
     long capacity = 0;
     long used = 0;
     for (Object one : StatusText.list(answer, "hosts")) {
-      if (lends(one)) {
-        capacity += number(one, "capacityBytes");
-        used += number(one, "usedBytes");
+      if (one instanceof Map<?, ?> host && lends(host)) {
+        lenders.add(host);
+        capacity += StatusText.number(host, "capacityBytes");
+        used += StatusText.number(host, "usedBytes");
       }
     }
-    for (Object one : StatusText.list(answer, "hosts")) {
-      if (lends(one) && one instanceof Map<?, ?> host) {
-        long lent = number(one, "capacityBytes");
-        long share = Math.round((double) lent / capacity * used);
-        String name = String.valueOf(host.get("name"));
-        hosts.add(new Host(number(one, "id"), name, lent, number(one, "usedBytes") - share));
-      }
+    for (Map<?, ?> host : lenders) {
+      long lent = StatusText.number(host, "capacityBytes");
+      long share = Math.round((double) lent / capacity * used);
+      long surplus = StatusText.number(host, "usedBytes") - share;
+      String name = String.valueOf(host.get("name"));
+      hosts.add(new Host(StatusText.number(host, "id"), name, lent, surplus));
     }
   }
 
-  private static boolean lends(Object host) {
-    return host instanceof Map<?, ?> one
-        && Boolean.TRUE.equals(one.get("alive"))
-        && number(host, "capacityBytes") > 0;
-  }
-
-  private static long number(Object host, String key) {
-    return host instanceof Map<?, ?> one && one.get(key) instanceof Long number ? number : 0;
+  private static boolean lends(Map<?, ?> host) {
+    return Boolean.TRUE.equals(host.get("alive")) && StatusText.number(host, "capacityBytes") > 0;
   }
 
   /**

@@ -145,9 +145,9 @@ final class FileMover {
       Move move = left.next();
       if (one instanceof Map<?, ?> report) {
         move.target = String.valueOf(report.get("to"));
-        move.begun = number(report, "from");
-        move.copied = number(report, "copied");
-        move.size = number(report, "size");
+        move.begun = StatusText.number(report, "from");
+        move.copied = StatusText.number(report, "copied");
+        move.size = StatusText.number(report, "size");
         if (Boolean.TRUE.equals(report.get("finished"))) {
           finish(move, report);
           left.remove();
@@ -169,14 +169,10 @@ final class FileMover {
       copiesLeft += why.equals("copy") ? 1 : 0;
     } else if (error.isEmpty()) {
       files++;
-      bytes += number(report, "size");
+      bytes += StatusText.number(report, "size");
     } else {
       failures.add(move.path + ": " + error);
     }
-  }
-
-  private static long number(Map<?, ?> report, String key) {
-    return report.get(key) instanceof Long number ? number : 0;
   }
 
   /** Each question takes processor time from the moves. So there are few until an end is near. */

@@ -77,7 +77,7 @@ record HostDrain(RunningMounts.Entry node, String host) {
 
   private void moveAll(FileMover mover) {
     Map<String, ?> answer = takeNoFiles(true);
-    long id = answer.get("id") instanceof Long number ? number : 0;
+    long id = StatusText.number(answer, "id");
     Set<Object> remaining = new HashSet<>(StatusText.list(answer, "remaining"));
     Set<Long> seen = new HashSet<>(); // a file may have several names
     TreeWalk.below(

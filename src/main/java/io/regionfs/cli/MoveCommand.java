@@ -52,7 +52,7 @@ final class MoveCommand implements Callable<Integer> {
       MountedPath found = MountedPath.of(path);
       FileMover mover = new FileMover(found.node(), err);
       if (Files.isDirectory(found.path())) {
-        TreeWalk.below(found, one -> move(mover, one, target));
+        TreeWalk.below(found, one -> move(mover, one, target, 0));
       } else {
         mover.move(found.path().toString(), found.inode(), target);
       }
@@ -75,10 +75,6 @@ final class MoveCommand implements Callable<Integer> {
 
   static String summary(long files, long bytes) {
     return files + (files == 1 ? " file" : " files") + " with " + StatusText.bytes(bytes);
-  }
-
-  static void move(FileMover mover, TreeWalk.Found found, String target) {
-    move(mover, found, target, 0);
   }
 
   /**

@@ -187,6 +187,11 @@ final class StatusText {
     return from.get(key) instanceof Map<?, ?> map ? map : Map.of();
   }
 
+  /** 0 if there is none. */
+  static long number(Map<?, ?> from, String key) {
+    return from.get(key) instanceof Long number ? number : 0;
+  }
+
   static List<?> list(Map<?, ?> from, String key) {
     return from.get(key) instanceof List<?> list ? list : List.of();
   }

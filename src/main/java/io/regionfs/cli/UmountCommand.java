@@ -39,8 +39,8 @@ import picocli.CommandLine.Spec;
           + " same without waiting. A stale mount, whose node was killed, is cleaned up.",
       "%nThe next mount with the same state directory has this host's files again: their bytes stay"
           + " in its memory and, of a mount without --meta, their names on its disk. Until then"
-          + " other hosts cannot use those without copies. --discard removes them. A mount with --keep-on-disk"
-          + " writes them to its disk first, and the exit code is 1 if it cannot.%n"
+          + " other hosts cannot use those without copies. --discard removes them. A mount with"
+          + " --keep-on-disk writes them to its disk first, and the exit code is 1 if it cannot.%n"
     })
 final class UmountCommand implements Callable<Integer> {
   private static final Duration DEADLINE = Duration.ofSeconds(60);

@@ -52,7 +52,9 @@ final class UnmountWarnings {
                   ? "they lose all files"
                   : "they wait until it is mounted again with the same --state-dir and --listen"));
     }
-    long files = count(status, "regions", "own") - count(status, "copies", "copiedFiles");
+    long files =
+        StatusText.number(StatusText.map(status, "regions"), "own")
+            - StatusText.number(StatusText.map(status, "copies"), "copiedFiles");
     if (files > 0) {
       lines.add(
           files
@@ -64,10 +66,6 @@ final class UnmountWarnings {
                   : " cannot use them until it is mounted again (--drain moves them away first)"));
     }
     return lines;
-  }
-
-  private static long count(Map<String, @Nullable Object> status, String part, String name) {
-    return StatusText.map(status, part).get(name) instanceof Long number ? number : 0;
   }
 
   private static boolean isOther(Map<?, ?> node, @Nullable Object self) {
