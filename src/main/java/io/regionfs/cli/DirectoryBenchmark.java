@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import io.regionfs.posix.TerminalText;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -277,7 +278,9 @@ final class DirectoryBenchmark implements AutoCloseable {
         Files.deleteIfExists(file);
       }
     } catch (IOException | UncheckedIOException e) {
-      System.err.println("regionfs bench: " + root + " could not be removed: " + e.getMessage());
+      System.err.println(
+          TerminalText.escape(
+              "regionfs bench: " + root + " could not be removed: " + e.getMessage()));
     }
   }
 

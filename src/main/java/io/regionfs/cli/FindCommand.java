@@ -2,6 +2,8 @@ package io.regionfs.cli;
 
 import io.regionfs.daemon.ControlClient;
 import io.regionfs.daemon.RunningMounts;
+import io.regionfs.posix.Processes;
+import io.regionfs.posix.TerminalText;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -62,6 +64,8 @@ final class FindCommand implements Callable<Integer> {
       description = "Where to look. Default: the only mount.")
   private @Nullable Path directory;
 
+  private final boolean terminal = Processes.isOutputTerminal();
+
   /** Files that their home has not been asked for yet. */
   private final Map<Long, List<TreeWalk.Found>> byHome = new TreeMap<>();
 
@@ -74,7 +78,7 @@ final class FindCommand implements Callable<Integer> {
       throw new ParameterException(spec.commandLine(), "say what to find: --lost or --away");
     }
     MountedPath root = MountedPath.ofDirectory(directory);
-    // Names are bytes, so they are written as they are.
+    // Names are bytes, so a pipe gets them as they are.
     try (OutputStream out = new BufferedOutputStream(new FileOutputStream(FileDescriptor.out))) {
       TreeWalk.below(root, found -> consider(root.node(), found, out));
       for (long home : List.copyOf(byHome.keySet())) {
@@ -132,7 +136,8 @@ final class FindCommand implements Callable<Integer> {
 
   private void print(List<TreeWalk.Found> files, OutputStream out) throws IOException {
     for (TreeWalk.Found file : files) {
-      out.write(file.path().getBytes(StandardCharsets.ISO_8859_1));
+      byte[] path = file.path().getBytes(StandardCharsets.ISO_8859_1);
+      out.write(terminal ? TerminalText.escapeBytes(path).getBytes(StandardCharsets.UTF_8) : path);
       out.write(nul ? 0 : '\n');
     }
   }

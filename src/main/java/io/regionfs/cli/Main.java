@@ -4,9 +4,11 @@ import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.Directories;
 import io.regionfs.model.FsException;
 import io.regionfs.model.Release;
+import io.regionfs.posix.Processes;
 import io.regionfs.posix.ShellWords;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -98,7 +100,13 @@ public final class Main implements Runnable {
   }
 
   public static void main(String[] arguments) {
-    System.exit(commandLine(arguments).execute(arguments));
+    CommandLine program = commandLine(arguments);
+    program.setErr(new EscapingWriter(program.getErr()));
+    // Scripts that read a pipe get names as they are, as from ls(1).
+    if (Processes.isOutputTerminal()) {
+      program.setOut(new EscapingWriter(program.getOut()));
+    }
+    System.exit(program.execute(arguments));
   }
 
   /**
@@ -178,7 +186,10 @@ public final class Main implements Runnable {
                 ? oneLine(reason(e))
                 : "internal error: " + oneLine(e.toString()) + "; REGIONFS_DEBUG=1 shows more"));
     if (System.getenv("REGIONFS_DEBUG") != null) {
-      e.printStackTrace(err);
+      StringWriter trace = new StringWriter();
+      e.printStackTrace(new PrintWriter(trace));
+      err.print(LogLayout.indented(trace.toString()));
+      err.flush();
     }
     return FAILED;
   }

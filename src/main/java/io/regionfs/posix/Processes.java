@@ -11,6 +11,7 @@ import java.util.OptionalInt;
  * half the time if they load neither {@link LibC} nor a logger.
  */
 public final class Processes {
+  private static final int STDOUT = 1;
   private static final int STDERR = 2;
 
   private Processes() {}
@@ -52,10 +53,20 @@ public final class Processes {
 
   /** Whether this process prints its errors on a terminal. */
   public static boolean isErrorTerminal() {
+    return isTerminal(STDERR);
+  }
+
+  /** Whether this process prints its results on a terminal. */
+  public static boolean isOutputTerminal() {
+    return isTerminal(STDOUT);
+  }
+
+  private static boolean isTerminal(int descriptor) {
     try {
-      String file = Files.readSymbolicLink(Path.of("/proc/self/fd/" + STDERR)).toString();
+      String file = Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString();
       return file.startsWith("/dev/pts/")
           || file.startsWith("/dev/tty")
+          || file.startsWith("/dev/hvc")
           || file.equals("/dev/console");
     } catch (IOException e) {
       return false;

@@ -8,6 +8,7 @@ import ch.qos.logback.core.status.Status;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -42,5 +43,21 @@ class LoggingTest {
     assertThat(directory.resolve("log%i.1")).hasContent("text 3");
     assertThat(directory.resolve("log%i.2")).hasContent("text 2");
     assertThat(directory.resolve("log%i.3")).doesNotExist();
+  }
+
+  @Test
+  void textOfUsersForgesNoLineAndCommandsNoTerminal(@TempDir Path directory) throws IOException {
+    Path log = directory.resolve("regionfs.log");
+    LoggerContext context = new LoggerContext();
+    context.setMDCAdapter(new LogbackMDCAdapter());
+    new Logging().configure(context, log.toString());
+    String name = "a\nforged\033[2J";
+    context.getLogger("io.regionfs.Test").warn("{} failed", name, new IOException(name));
+    context.stop();
+    List<String> lines = Files.readAllLines(log);
+    assertThat(lines.get(0)).contains(" WARN  [").endsWith("Test: a\\nforged\\u001b[2J failed");
+    assertThat(lines.subList(1, lines.size()))
+        .anyMatch(line -> line.contains("java.io.IOException: a"))
+        .allMatch(line -> line.startsWith("  ") && !line.contains("\033"));
   }
 }
