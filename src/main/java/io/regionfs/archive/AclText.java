@@ -100,7 +100,7 @@ final class AclText {
 
   private static int id(int tag, String name, String number) {
     if (number.matches("\\d{1,10}")) {
-      return (int) Long.parseLong(number);
+      return Integer.parseUnsignedInt(number);
     }
     @Nullable Integer id = tag == USER ? Users.numberOf(name) : Users.numberOfGroup(name);
     if (id == null) {

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param size with holes
  * @param segments what the archive has of the bytes, in ascending order
  * @param xattrs extended attributes, ACLs among them as the kernel has them
+ * @param stripes of a file, see {@link PlacementAttributes}; null: it follows its directory
  */
 record ArchivedFile(
     String name,
@@ -32,7 +33,8 @@ record ArchivedFile(
     List<Segment> segments,
     @Nullable Instant accessed,
     Instant modified,
-    Map<String, byte[]> xattrs) {
+    Map<String, byte[]> xattrs,
+    @Nullable String stripes) {
   boolean isFile() {
     return type == FileStat.FILE && sameAs == null;
   }
@@ -45,6 +47,12 @@ record ArchivedFile(
   ArchivedFile linkedTo(String earlier) {
     return new ArchivedFile(
         name, type, mode, uid, gid, major, minor, "", earlier, 0, List.of(), accessed, modified,
-        Map.of());
+        Map.of(), null);
+  }
+
+  ArchivedFile withStripes(String other) {
+    return new ArchivedFile(
+        name, type, mode, uid, gid, major, minor, link, sameAs, size, segments, accessed, modified,
+        xattrs, other);
   }
 }

@@ -17,7 +17,12 @@ final class ArchivedXattrs {
 
   private ArchivedXattrs() {}
 
-  private static boolean isAcl(String name) {
+  /** Whether {@link #read} uses a record with this keyword. */
+  static boolean isKey(String key) {
+    return key.startsWith(XATTR) || isAcl(key);
+  }
+
+  static boolean isAcl(String name) {
     return name.equals(ACCESS_ACL) || name.equals(DEFAULT_ACL);
   }
 

@@ -8,24 +8,23 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Gives loaded files their attributes. The order matters: a new owner clears set-id bits and
  * capabilities, an ACL changes the mode, and everything changes the times.
  */
 final class Attributes {
+  private static final int SET_ID = 06000;
+
   /** Only root can give files to others. */
   private final boolean givesOwners = LibC.INSTANCE.getuid() == 0;
 
   /** Whether new files may get an ACL that the archive does not have. */
-  private final boolean inheritsAcl;
+  private boolean inheritsAcl;
 
-  /**
-   * @param defaultAcl of the directory into which the archive is loaded
-   */
-  Attributes(byte @Nullable [] defaultAcl) {
-    inheritsAcl = defaultAcl != null;
+  /** Files will be made in a directory that was there before the load. */
+  void noteExisting(int parent, String name) throws SystemCallException {
+    inheritsAcl |= FilesAt.xattr(parent, name, ArchivedXattrs.KERNEL_DEFAULT_ACL) != null;
   }
 
   /** A step that may fail without the others. */
@@ -41,15 +40,23 @@ final class Attributes {
     }
   }
 
-  /** Lets a new directory say where its files go, before there are any. Returns what failed. */
-  List<String> place(ArchivedFile directory, int parent, String name) {
+  /**
+   * Lets a directory say where its files go, before there are any. Returns what failed.
+   *
+   * @param placement see {@link LoadedPlacement}
+   */
+  static List<String> place(Map<String, String> placement, int parent, String name) {
     List<String> failures = new ArrayList<>();
-    for (String attribute : PlacementAttributes.ofDirectories()) {
-      byte[] value = directory.xattrs().get(attribute);
-      if (value != null) {
-        attempt(attribute, failures, () -> FilesAt.setXattr(parent, name, attribute, value));
-      }
-    }
+    placement.forEach(
+        (attribute, value) -> {
+          byte[] bytes = value.getBytes(StandardCharsets.ISO_8859_1);
+          attempt(
+              attribute,
+              failures,
+              bytes.length == 0
+                  ? () -> FilesAt.removeXattr(parent, name, attribute)
+                  : () -> FilesAt.setXattr(parent, name, attribute, bytes));
+        });
     return failures;
   }
 
@@ -59,16 +66,22 @@ final class Attributes {
     if (givesOwners) {
       attempt("its owner", failures, () -> FilesAt.setOwner(parent, name, file.uid(), file.gid()));
     }
+    // Set-id bits must not give the rights of whoever loads in place of those of the owner.
+    boolean owned =
+        failures.isEmpty() && file.uid() != HeaderValues.NO_ID && file.gid() != HeaderValues.NO_ID;
+    int mode = owned ? file.mode() : file.mode() & ~SET_ID;
     for (Map.Entry<String, byte[]> xattr : file.xattrs().entrySet()) {
       String attribute = xattr.getKey();
       boolean isSet = file.isDirectory() && PlacementAttributes.ofDirectories().contains(attribute);
-      if (!attribute.startsWith("SCHILY.") && !isSet) {
+      if (!ArchivedXattrs.isAcl(attribute) && !isSet) {
         attempt(
-            attribute, failures, () -> FilesAt.setXattr(parent, name, attribute, xattr.getValue()));
+            Progress.text(attribute),
+            failures,
+            () -> FilesAt.setXattr(parent, name, attribute, xattr.getValue()));
       }
     }
     if (file.type() != FileStat.SYMLINK) {
-      attempt("its mode", failures, () -> FilesAt.setMode(parent, name, file.mode()));
+      attempt("its mode", failures, () -> FilesAt.setMode(parent, name, mode));
       acl(file, ArchivedXattrs.ACCESS_ACL, parent, name, failures);
       if (file.isDirectory()) {
         acl(file, ArchivedXattrs.DEFAULT_ACL, parent, name, failures);

@@ -2,6 +2,7 @@ package io.regionfs.archive;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
 
 /** Splits the name of a file in an archive into the names of directories and its own. */
 final class FileNames {
@@ -13,6 +14,9 @@ final class FileNames {
    * @throws IllegalArgumentException if the name leads out of that directory
    */
   static List<String> of(String path) {
+    if (path.indexOf(0) >= 0) {
+      throw new IllegalArgumentException("its name contains a NUL byte");
+    }
     if (path.startsWith("/")) {
       throw new IllegalArgumentException("its name begins with a slash");
     }
@@ -26,5 +30,10 @@ final class FileNames {
       }
     }
     return names;
+  }
+
+  /** A name for what is not complete yet. */
+  static String temporary() {
+    return ".regionfs-load-" + Long.toHexString(ThreadLocalRandom.current().nextLong());
   }
 }

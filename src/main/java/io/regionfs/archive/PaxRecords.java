@@ -58,6 +58,19 @@ final class PaxRecords {
     }
   }
 
+  /**
+   * As {@link #number}, for a value without which the archive cannot be read.
+   *
+   * @throws IllegalArgumentException if it is no number
+   */
+  @Nullable Long length(String key) {
+    Long number = number(key);
+    if (number == null && records.containsKey(key)) {
+      throw new IllegalArgumentException("its " + key + " is no number");
+    }
+    return number;
+  }
+
   /** Null if there is no such record, or it is no time. */
   @Nullable Instant time(String key) {
     String text = text(key);
@@ -68,6 +81,9 @@ final class PaxRecords {
     String digits = negative ? text.substring(1) : text;
     int point = digits.indexOf('.');
     long seconds = Long.parseLong(point < 0 ? digits : digits.substring(0, point));
+    if (seconds >= -Instant.MIN.getEpochSecond() || seconds >= Instant.MAX.getEpochSecond()) {
+      return null;
+    }
     String fraction = point < 0 ? "" : digits.substring(point + 1);
     long nanos = Long.parseLong((fraction + "0".repeat(NANO_DIGITS)).substring(0, NANO_DIGITS));
     return negative
@@ -102,7 +118,7 @@ final class PaxRecords {
       int space = indexOf(header, ' ', at, header.length);
       int length = Integer.parseInt(text(header, at, space));
       int end = at + length;
-      if (length < 1 || end > header.length || header[end - 1] != '\n') {
+      if (length < 1 || length > header.length - at || header[end - 1] != '\n') {
         throw new IllegalArgumentException("a record of an extended header has a wrong length");
       }
       int equals = indexOf(header, '=', space + 1, end);

@@ -2,16 +2,30 @@ package io.regionfs.archive;
 
 import io.regionfs.posix.FileStat;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Attributes that say on which hosts the bytes of files are. RegionFS does not list them. What is
  * made in a directory follows the directory's.
+ *
+ * <p>The stripes of a file cannot be set, so an archive does not have them as an extended
+ * attribute, which other programs would try to set. It has a comment in the file's extended header,
+ * such as {@code regionfs.stripe=3x64K}, or {@code regionfs.stripe=none} for an unstriped file in a
+ * directory with stripes. A file without the comment follows its directory.
  */
 final class PlacementAttributes {
-  private static final String REPLICAS = "user.regionfs.replicas";
+  static final String REPLICAS = "user.regionfs.replicas";
+  static final String STRIPE = "user.regionfs.stripe";
+  static final String NO_STRIPES = "none";
+
+  private static final String COMMENT = "comment";
+  private static final String STRIPE_COMMENT = "regionfs.stripe=";
+  private static final Pattern KIBIBYTES = Pattern.compile("(\\d+x)(\\d{1,9})K");
 
   private static final List<String> OF_DIRECTORIES =
-      List.of("user.regionfs.home", REPLICAS, "user.regionfs.stripe");
+      List.of("user.regionfs.home", REPLICAS, STRIPE);
 
   private PlacementAttributes() {}
 
@@ -25,5 +39,25 @@ final class PlacementAttributes {
 
   static List<String> ofDirectories() {
     return OF_DIRECTORIES;
+  }
+
+  /** A file gives the length of its stripes in KiB, with more digits than a directory accepts. */
+  static String asWish(String stripesOfFile) {
+    Matcher parts = KIBIBYTES.matcher(stripesOfFile);
+    int kibibytes = parts.matches() ? Integer.parseInt(parts.group(2)) : 1;
+    return kibibytes % 1024 == 0 ? parts.group(1) + kibibytes / 1024 + "M" : stripesOfFile;
+  }
+
+  static void writeStripes(@Nullable String stripes, PaxRecords pax) {
+    if (stripes != null) {
+      pax.put(COMMENT, STRIPE_COMMENT + stripes);
+    }
+  }
+
+  static @Nullable String readStripes(PaxRecords pax) {
+    String comment = pax.text(COMMENT);
+    return comment != null && comment.startsWith(STRIPE_COMMENT)
+        ? comment.substring(STRIPE_COMMENT.length())
+        : null;
   }
 }

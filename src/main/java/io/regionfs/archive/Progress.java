@@ -1,7 +1,10 @@
 package io.regionfs.archive;
 
 import java.nio.charset.StandardCharsets;
+import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -10,6 +13,17 @@ public final class Progress {
   private final LongAdder files = new LongAdder();
   private final LongAdder bytes = new LongAdder();
   private final ConcurrentLinkedQueue<Problem> problems = new ConcurrentLinkedQueue<>();
+
+  /** By their reason, so that there is one line for an archive whose files all have it. */
+  private final Map<String, Warning> warnings = Collections.synchronizedMap(new LinkedHashMap<>());
+
+  /**
+   * Something odd that has lost nothing.
+   *
+   * @param file the first one of which it is true
+   * @param files of how many it is true
+   */
+  public record Warning(String file, String reason, long files) {}
 
   /** Why a file is missing, or is not as it was. */
   public record Problem(String file, String reason) {}
@@ -26,8 +40,22 @@ public final class Progress {
    * @param name its bytes as ISO 8859-1; empty: the directory itself
    */
   void problem(String name, String reason) {
-    String text = new String(name.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
-    problems.add(new Problem(text.isEmpty() ? "." : text, reason));
+    problems.add(new Problem(name.isEmpty() ? "." : text(name), reason));
+  }
+
+  /**
+   * @param name as for {@link #problem}
+   */
+  void warning(String name, String reason) {
+    warnings.merge(
+        reason,
+        new Warning(name.isEmpty() ? "." : text(name), reason, 1),
+        (first, next) -> new Warning(first.file, reason, first.files + 1));
+  }
+
+  /** For people, of bytes as ISO 8859-1. */
+  static String text(String bytes) {
+    return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
   }
 
   /** The number of files, directories and other names. */
@@ -38,6 +66,10 @@ public final class Progress {
   /** The bytes of files, without holes. */
   public long bytes() {
     return bytes.sum();
+  }
+
+  public List<Warning> warnings() {
+    return List.copyOf(warnings.values());
   }
 
   public List<Problem> problems() {

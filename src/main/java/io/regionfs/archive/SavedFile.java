@@ -23,24 +23,30 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
 
   /** Opens and describes a file. The caller closes the result. */
   static SavedFile open(int root, String name) throws SystemCallException {
-    FileStat stat = FilesAt.stat(root, name);
+    try (DeepPath at = DeepPath.of(root, name)) {
+      return open(at, name);
+    }
+  }
+
+  private static SavedFile open(DeepPath at, String name) throws SystemCallException {
+    FileStat stat = FilesAt.stat(at.directory(), at.path());
     if (!stat.isFile()) {
-      return new SavedFile(describe(root, name, stat, List.of()), stat, -1);
+      return new SavedFile(describe(at, name, stat, List.of()), stat, -1);
     }
     int flags = LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW;
-    int descriptor = FilesAt.open(root, name, flags, 0);
+    int descriptor = FilesAt.open(at.directory(), at.path(), flags, 0);
     try {
       FileStat opened = FilesAt.stat(descriptor, "");
       List<Segment> segments = segments(descriptor, opened);
-      return new SavedFile(describe(root, name, opened, segments), opened, descriptor);
+      return new SavedFile(describe(at, name, opened, segments), opened, descriptor);
     } catch (SystemCallException | RuntimeException e) {
       LibC.INSTANCE.close(descriptor);
       throw e;
     }
   }
 
-  private static ArchivedFile describe(int root, String name, FileStat stat, List<Segment> segments)
-      throws SystemCallException {
+  private static ArchivedFile describe(
+      DeepPath at, String name, FileStat stat, List<Segment> segments) throws SystemCallException {
     return new ArchivedFile(
         name,
         stat.type(),
@@ -49,13 +55,21 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
         stat.gid(),
         stat.major(),
         stat.minor(),
-        stat.type() == FileStat.SYMLINK ? FilesAt.readLink(root, name) : "",
+        stat.type() == FileStat.SYMLINK ? FilesAt.readLink(at.directory(), at.path()) : "",
         null,
         stat.isFile() ? stat.size() : 0,
         segments,
         stat.accessed(),
         stat.modified(),
-        xattrs(root, name, stat));
+        xattrs(at.directory(), at.path(), stat),
+        stat.isFile() ? stripes(at) : null);
+  }
+
+  private static @Nullable String stripes(DeepPath file) throws SystemCallException {
+    byte[] value = FilesAt.xattr(file.directory(), file.path(), PlacementAttributes.STRIPE);
+    return value == null
+        ? null
+        : PlacementAttributes.asWish(new String(value, StandardCharsets.ISO_8859_1));
   }
 
   private static Map<String, byte[]> xattrs(int root, String name, FileStat stat)

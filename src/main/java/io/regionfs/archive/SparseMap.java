@@ -10,6 +10,7 @@ import java.util.List;
  * beginning of the bytes. Source: the manual of GNU tar, "Storing Sparse Files".
  */
 final class SparseMap {
+  static final String PREFIX = "GNU.sparse.";
   static final String PARTS = "GNU.sparse.map";
   static final String NAME = "GNU.sparse.name";
   static final String SIZE = "GNU.sparse.realsize";
@@ -43,6 +44,9 @@ final class SparseMap {
    * @throws IllegalArgumentException if they overlap or go beyond the size
    */
   static List<Segment> of(List<Long> numbers, long size) {
+    if (size < 0 || numbers.size() % 2 != 0) {
+      throw new IllegalArgumentException("the map of a file with holes is incomplete");
+    }
     List<Segment> segments = new ArrayList<>();
     long end = 0;
     for (int i = 0; i + 1 < numbers.size(); i += 2) {

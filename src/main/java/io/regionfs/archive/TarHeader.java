@@ -151,8 +151,11 @@ final class TarHeader {
    */
   long number(int at, int width) {
     if (bytes[at] < 0) {
-      long value = (bytes[at] & 0x40) != 0 ? -1 : 0;
+      long value = (byte) (bytes[at] << 1) >> 1; // the second bit is the sign
       for (int i = at + 1; i < at + width; i++) {
+        if (value << 8 >> 8 != value) {
+          throw new IllegalArgumentException("a number has more than 64 bits");
+        }
         value = (value << 8) | (bytes[i] & 0xff);
       }
       return value;
@@ -165,12 +168,12 @@ final class TarHeader {
     return (int) number(100, 8) & 07777;
   }
 
-  int uid() {
-    return (int) number(108, 8);
+  long uid() {
+    return number(108, 8);
   }
 
-  int gid() {
-    return (int) number(116, 8);
+  long gid() {
+    return number(116, 8);
   }
 
   long size() {
@@ -181,11 +184,16 @@ final class TarHeader {
     return number(136, 12);
   }
 
+  /** −1 if it is out of range, as {@link #minor}. */
   int major() {
-    return (int) number(329, 8);
+    return small(number(329, 8));
   }
 
   int minor() {
-    return (int) number(337, 8);
+    return small(number(337, 8));
+  }
+
+  private static int small(long number) {
+    return number == (int) number ? (int) number : -1;
   }
 }

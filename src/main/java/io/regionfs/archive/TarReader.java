@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -27,9 +26,11 @@ final class TarReader {
   private static final int FOLLOWING_PARTS_COUNT = 21;
   private static final int FOLLOWING_MORE = 504;
   private static final int NUMBER = 12;
+  private static final int MOST_DIGITS = 20;
 
   private final FileChannel in;
-  private final boolean seekable;
+  private final ArchiveSource source;
+  private final Progress progress;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES).limit(0);
   private final PaxRecords everywhere = new PaxRecords();
   private long position;
@@ -42,11 +43,12 @@ final class TarReader {
   /**
    * The caller closes the channel.
    *
-   * @param seekable false: it may be a pipe
+   * @param progress is told of values that cannot be used
    */
-  TarReader(FileChannel in, boolean seekable) {
+  TarReader(FileChannel in, ArchiveSource source, Progress progress) {
     this.in = in;
-    this.seekable = seekable;
+    this.source = source;
+    this.progress = progress;
   }
 
   /** Where the next byte comes from. */
@@ -58,8 +60,8 @@ final class TarReader {
     return new ArchiveException(position, reason);
   }
 
-  /** Has at least one byte in the buffer. */
-  private void fill() throws IOException {
+  /** Whether the buffer has at least one byte now. */
+  private boolean hasMore() throws IOException {
     if (!buffer.hasRemaining()) {
       buffer.clear();
       int read = 0;
@@ -67,17 +69,30 @@ final class TarReader {
         read = in.read(buffer);
       }
       buffer.flip();
-      if (read < 0) {
-        throw damaged("it ends early: a part is missing");
-      }
+    }
+    return buffer.hasRemaining();
+  }
+
+  private void fill() throws IOException {
+    if (!hasMore()) {
+      throw damaged("it ends early: a part is missing");
     }
   }
 
   private byte[] take(int length) throws IOException {
+    long end = position + length;
+    byte[] bytes = takeAtMost(length);
+    if (position < end) {
+      throw damaged("it ends early: a part is missing");
+    }
+    return bytes;
+  }
+
+  /** Zeros take the place of bytes beyond the end. */
+  private byte[] takeAtMost(int length) throws IOException {
     byte[] bytes = new byte[length];
     int done = 0;
-    while (done < length) {
-      fill();
+    while (done < length && hasMore()) {
       int part = Math.min(length - done, buffer.remaining());
       buffer.get(bytes, done, part);
       done += part;
@@ -89,7 +104,7 @@ final class TarReader {
   private void skip(long length) throws IOException {
     long rest = length;
     while (rest > 0) {
-      if (!buffer.hasRemaining() && seekable) {
+      if (!buffer.hasRemaining() && source == ArchiveSource.FILE) {
         if (in.size() - in.position() < rest) {
           position += in.size() - in.position();
           throw damaged("it ends early: a part is missing");
@@ -130,22 +145,51 @@ final class TarReader {
    * @throws ArchiveException if the archive is damaged or ends early
    */
   @Nullable ArchivedFile next() throws IOException {
-    skip(left + padding);
+    skip(left);
+    skip(padding);
     left = 0;
     padding = 0;
     PaxRecords pax = new PaxRecords();
     everywhere.all().forEach(pax::put);
+    boolean announced = false;
     while (true) {
       TarHeader header = header();
       if (header.isEmpty()) {
+        if (announced) {
+          throw damaged("an extended header is not followed by its file");
+        }
+        requireEnd();
         return null;
       }
+      announced |= header.type() != 'g' && header.type() != 'V';
       try {
         if (!isAboutOthers(header, pax)) {
           return file(header, pax);
         }
       } catch (IllegalArgumentException e) {
         throw damaged("the header of a file is damaged: " + e.getMessage());
+      }
+    }
+  }
+
+  /**
+   * An archive ends with two blocks of zeros, of which one has been read. Zeros also take the place
+   * of damaged headers, and separate archives that were concatenated.
+   */
+  private void requireEnd() throws IOException {
+    if (!hasMore()) {
+      progress.warning("", "the archive ends with one block of zeros instead of two");
+      return;
+    }
+    if (!new TarHeader(takeAtMost(TarHeader.BLOCK)).isEmpty()) {
+      throw damaged("a lone block of zeros is followed by more, which is not loaded");
+    }
+    while (source != ArchiveSource.DEVICE && hasMore()) {
+      long start = position;
+      TarHeader block = new TarHeader(takeAtMost(TarHeader.BLOCK));
+      if (!block.isEmpty() && block.isValid()) {
+        throw new ArchiveException(
+            start, "more files follow its end and are not loaded: tar --ignore-zeros reads them");
       }
     }
   }
@@ -214,9 +258,15 @@ final class TarReader {
     String name = first(pax.text(SparseMap.NAME), pax.text("path"), header.name());
     int type = type(header.type(), name);
     boolean other = header.type() == '1';
-    left = other ? 0 : first(pax.number("size"), null, header.size());
+    // No bytes follow a link, a device, a directory or a FIFO, whatever size its header has.
+    boolean hasBytes = header.type() < '1' || header.type() > '6';
+    left = hasBytes ? first(pax.length("size"), null, header.size()) : 0;
     if (left < 0) {
       throw damaged("a file of " + left + " bytes");
+    }
+    if (type == FileStat.DIRECTORY && left > 0 && header.type() != 'D') {
+      progress.problem(
+          name, "its name is that of a directory: its " + left + " bytes are not loaded");
     }
     padding = TarHeader.padding(left);
     List<Segment> segments = new ArrayList<>();
@@ -224,11 +274,14 @@ final class TarReader {
     if (header.type() == 'S') {
       size = header.number(OLD_SIZE, NUMBER);
       segments.addAll(oldParts(header, size));
-    } else if (pax.number(SparseMap.MAJOR) != null) {
-      size = first(pax.number(SparseMap.SIZE), null, size);
+    } else if (first(pax.length(SparseMap.MAJOR), null, 0L) != 0) {
+      if (!"1".equals(pax.text(SparseMap.MAJOR))) {
+        throw damaged("a file has holes in a format that is not supported");
+      }
+      size = first(pax.length(SparseMap.SIZE), null, size);
       segments.addAll(mapBeforeData(size));
     } else if (pax.text(SparseMap.PARTS) != null) {
-      size = first(pax.number(SparseMap.OLD_SIZE), pax.number(SparseMap.SIZE), size);
+      size = first(pax.length(SparseMap.OLD_SIZE), pax.length(SparseMap.SIZE), size);
       segments.addAll(SparseMap.parse(first(pax.text(SparseMap.PARTS), null, ""), size));
     } else if (left > 0) {
       segments.add(new Segment(0, left));
@@ -237,23 +290,24 @@ final class TarReader {
       throw damaged("the parts of a file with holes are not those that it has");
     }
     String link = first(pax.text("linkpath"), null, header.link());
-    Long uid = pax.number("uid");
-    Long gid = pax.number("gid");
+    HeaderValues values = new HeaderValues(name, header, pax, progress);
+    values.warnOfUnknownKeywords();
     return new ArchivedFile(
         name,
         type,
         header.mode(),
-        uid == null ? header.uid() : uid.intValue(),
-        gid == null ? header.gid() : gid.intValue(),
+        values.uid(),
+        values.gid(),
         header.major(),
         header.minor(),
         other ? "" : link,
         other ? link : null,
         size,
         segments,
-        pax.time("atime"),
-        first(pax.time("mtime"), null, Instant.ofEpochSecond(header.modified())),
-        ArchivedXattrs.read(pax));
+        values.accessed(),
+        values.modified(),
+        ArchivedXattrs.read(pax),
+        PlacementAttributes.readStripes(pax));
   }
 
   private static <T> T first(@Nullable T one, @Nullable T two, T three) {
@@ -300,7 +354,7 @@ final class TarReader {
     long wanted = 1; // the first number is the count of parts
     StringBuilder digits = new StringBuilder();
     while (numbers.size() < wanted) {
-      if (left < TarHeader.BLOCK) {
+      if (left < TarHeader.BLOCK || digits.length() > MOST_DIGITS) {
         throw damaged("the map of a file with holes is incomplete");
       }
       left -= TarHeader.BLOCK;
@@ -310,6 +364,9 @@ final class TarReader {
         } else if (numbers.size() < wanted) {
           numbers.add(Long.valueOf(digits.toString()));
           digits.setLength(0);
+          if (numbers.get(0) < 0 || numbers.get(0) > Integer.MAX_VALUE / 2) {
+            throw damaged("a file has " + numbers.get(0) + " parts between holes");
+          }
           wanted = 1 + 2 * numbers.get(0);
         }
       }

@@ -102,6 +102,7 @@ final class TarWriter {
       pax.putTime("atime", file.accessed());
     }
     ArchivedXattrs.write(file.xattrs(), pax);
+    PlacementAttributes.writeStripes(file.stripes(), pax);
   }
 
   private static char type(ArchivedFile file) {

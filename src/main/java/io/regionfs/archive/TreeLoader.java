@@ -3,33 +3,36 @@ package io.regionfs.archive;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.Memory;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Loads an archive into a directory. Directories get their attributes last, because making files in
- * them changes their times, and may need rights that they do not give.
+ * them changes their times, and may need rights that they do not give. A file that replaces another
+ * is made under a temporary name, so the old one stays until the new one is complete.
  */
 public final class TreeLoader implements AutoCloseable {
   private static final int ENOSPC = 28;
   private static final int EDQUOT = 122;
   private static final int MINE = 0700;
-  private static final int NEW_FILE = 0600;
 
   private final int root;
   private final Parents parents;
   private final boolean overwrite;
   private final Progress progress;
-  private final Attributes attributes;
+  private final Attributes attributes = new Attributes();
+  private final LoadedPlacement placement;
   private final Deque<ArchivedFile> directories = new ArrayDeque<>();
+
+  /** Of the last file that needed one; the next one often needs the same. */
+  private @Nullable StagingDirectory staging;
 
   /**
    * @param directory its path
@@ -40,7 +43,8 @@ public final class TreeLoader implements AutoCloseable {
     this.parents = new Parents(root);
     this.overwrite = overwrite;
     this.progress = progress;
-    this.attributes = new Attributes(FilesAt.xattr(root, ".", ArchivedXattrs.KERNEL_DEFAULT_ACL));
+    this.placement = new LoadedPlacement(root);
+    attributes.noteExisting(root, ".");
   }
 
   public boolean isEmpty() throws IOException {
@@ -59,7 +63,7 @@ public final class TreeLoader implements AutoCloseable {
    * @throws ArchiveException if it is damaged or incomplete
    */
   public List<String> present(FileChannel archive) throws IOException {
-    TarReader reader = new TarReader(archive, true);
+    TarReader reader = new TarReader(archive, ArchiveSource.FILE, new Progress());
     List<String> present = new ArrayList<>();
     for (ArchivedFile file = reader.next(); file != null; file = reader.next()) {
       if (!file.isDirectory() && isPresent(file.name())) {
@@ -99,15 +103,15 @@ public final class TreeLoader implements AutoCloseable {
    * Loads the archive. Files that cannot be made are noted.
    *
    * @param archive the caller closes it
-   * @param seekable false: it may be a pipe
    * @throws ArchiveException if it is damaged or incomplete; what comes before is loaded
    */
-  public void load(FileChannel archive, boolean seekable) throws IOException {
-    TarReader reader = new TarReader(archive, seekable);
+  public void load(FileChannel archive, ArchiveSource source) throws IOException {
+    TarReader reader = new TarReader(archive, source, progress);
+    LoadedFiles files = new LoadedFiles(reader, progress);
     try {
       for (ArchivedFile file = reader.next(); file != null; file = reader.next()) {
         try {
-          load(file, reader);
+          load(file, files);
         } catch (SystemCallException e) {
           if (e.errno() == ENOSPC || e.errno() == EDQUOT) {
             throw e;
@@ -118,19 +122,19 @@ public final class TreeLoader implements AutoCloseable {
         }
       }
     } finally {
+      removeStaging();
       finishDirectories();
     }
   }
 
-  private void load(ArchivedFile file, TarReader reader) throws IOException {
+  private void load(ArchivedFile file, LoadedFiles files) throws IOException {
     List<String> names = FileNames.of(file.name());
     int parent = parent(names);
-    String name = last(names);
     if (file.isDirectory()) {
-      makeDirectory(file, parent, name, names.isEmpty());
+      makeDirectory(file, parent, names);
       return;
     }
-    FileStat old = FilesAt.statIfThere(parent, name);
+    FileStat old = FilesAt.statIfThere(parent, last(names));
     if (old != null && old.isDirectory()) {
       throw new IllegalArgumentException("a directory of this name is there");
     }
@@ -138,15 +142,52 @@ public final class TreeLoader implements AutoCloseable {
       throw new IllegalArgumentException("it is there already: --overwrite replaces it");
     }
     if (file.sameAs() != null) {
-      link(file.sameAs(), names, old != null);
+      link(file, file.sameAs(), old, files);
     } else {
-      if (old != null) {
-        FilesAt.remove(parent, name, false);
-      }
-      make(file, parent, name, reader);
-      attributes.apply(file, parent, name).forEach(text -> progress.problem(file.name(), text));
+      make(file, names, old != null, files);
     }
     progress.file();
+  }
+
+  private void make(ArchivedFile file, List<String> names, boolean replace, LoadedFiles files)
+      throws IOException {
+    int parent = parent(names);
+    Map<String, String> own = file.isFile() ? placement.ofFile(file, names) : Map.of();
+    int directory = own.isEmpty() ? parent : staging(file, parent, names, own);
+    String name = replace ? FileNames.temporary() : last(names);
+    files.make(file, directory, name);
+    report(file, attributes.apply(file, directory, name));
+    if (replace || directory != parent) {
+      try {
+        FilesAt.rename(directory, name, parent, last(names), replace);
+      } catch (SystemCallException e) {
+        files.discard(file, directory, name);
+        throw e;
+      }
+    }
+  }
+
+  /** The descriptor of a directory in which a file gets this placement. */
+  private int staging(ArchivedFile file, int parent, List<String> names, Map<String, String> own)
+      throws SystemCallException {
+    List<String> parentNames = names.subList(0, names.size() - 1);
+    if (staging == null || !staging.serves(parentNames, own)) {
+      removeStaging();
+      staging = StagingDirectory.in(parent, parentNames, own);
+    }
+    report(file, staging.failures());
+    return staging.descriptor();
+  }
+
+  private void removeStaging() {
+    if (staging != null) {
+      staging.remove(progress);
+      staging = null;
+    }
+  }
+
+  private void report(ArchivedFile file, List<String> failures) {
+    failures.forEach(text -> progress.problem(file.name(), text));
   }
 
   private int parent(List<String> names) throws SystemCallException {
@@ -163,9 +204,10 @@ public final class TreeLoader implements AutoCloseable {
     throw new IllegalArgumentException("its name leads through a symlink or a file");
   }
 
-  private void makeDirectory(ArchivedFile file, int parent, String name, boolean isRoot)
+  private void makeDirectory(ArchivedFile file, int parent, List<String> names)
       throws SystemCallException {
-    FileStat old = isRoot ? null : FilesAt.statIfThere(parent, name);
+    String name = last(names);
+    FileStat old = FilesAt.statIfThere(parent, name);
     if (old != null && !old.isDirectory()) {
       if (!overwrite) {
         throw new IllegalArgumentException("a file of this name is there");
@@ -173,93 +215,50 @@ public final class TreeLoader implements AutoCloseable {
       FilesAt.remove(parent, name, false);
       old = null;
     }
-    if (old == null && !isRoot) {
+    if (old == null) {
       FilesAt.makeDirectory(parent, name, MINE);
+    } else {
+      attributes.noteExisting(parent, name);
     }
-    attributes.place(file, parent, name).forEach(text -> progress.problem(file.name(), text));
+    report(file, Attributes.place(placement.ofDirectory(file, names), parent, name));
     directories.push(file);
     progress.file();
   }
 
-  /** Gives a file that is loaded already another name. */
-  private void link(String target, List<String> names, boolean replace) throws SystemCallException {
+  /**
+   * Gives a file that is loaded already another name.
+   *
+   * @param old what has that name now
+   */
+  private void link(ArchivedFile file, String target, @Nullable FileStat old, LoadedFiles files)
+      throws SystemCallException {
     List<String> earlier = FileNames.of(target);
-    if (earlier.equals(names)) {
-      return;
-    }
     Integer directory = parentIfThere(earlier);
     FileStat there = directory == null ? null : FilesAt.statIfThere(directory, last(earlier));
     if (directory == null || there == null || there.isDirectory()) {
       throw new IllegalArgumentException(
-          "it is another name of " + target + ", which is not there");
+          "it is another name of " + Progress.text(target) + ", which is not there");
+    }
+    if (old != null && old.inode() == there.inode() && old.filesystem() == there.filesystem()) {
+      return;
     }
     // The next call closes the directory.
     int from = FilesAt.open(directory, ".", FilesAt.O_PATH | LibC.O_DIRECTORY, 0);
     try {
+      List<String> names = FileNames.of(file.name());
       int parent = parent(names);
-      if (replace) {
-        FilesAt.remove(parent, last(names), false);
+      String name = old == null ? last(names) : FileNames.temporary();
+      FilesAt.link(from, last(earlier), parent, name);
+      if (old != null) {
+        try {
+          FilesAt.rename(parent, name, parent, last(names), true);
+        } catch (SystemCallException e) {
+          files.discard(file, parent, name);
+          throw e;
+        }
       }
-      FilesAt.link(from, last(earlier), parent, last(names));
     } finally {
       LibC.INSTANCE.close(from);
-    }
-  }
-
-  private void make(ArchivedFile file, int parent, String name, TarReader reader)
-      throws IOException {
-    switch (file.type()) {
-      case FileStat.FILE -> makeFile(file, parent, name, reader);
-      case FileStat.SYMLINK -> FilesAt.makeSymlink(file.link(), parent, name);
-      case FileStat.FIFO, FileStat.CHARACTER_DEVICE, FileStat.BLOCK_DEVICE ->
-          FilesAt.makeSpecial(parent, name, file.type() | NEW_FILE, file.major(), file.minor());
-      default -> throw new IllegalArgumentException("archives of this kind are not supported");
-    }
-  }
-
-  private void makeFile(ArchivedFile file, int parent, String name, TarReader reader)
-      throws IOException {
-    int flags = FilesAt.O_WRONLY | LibC.O_CREAT | FilesAt.O_EXCL | FilesAt.O_NOFOLLOW;
-    int descriptor = FilesAt.open(parent, name, flags, NEW_FILE);
-    boolean complete = false;
-    try {
-      long end = 0;
-      for (Segment segment : file.segments()) {
-        write(descriptor, segment, reader);
-        end = segment.offset() + segment.length();
-      }
-      if (end < file.size() && LibC.INSTANCE.ftruncate(descriptor, file.size()) < 0) {
-        throw FilesAt.failure();
-      }
-      complete = true;
-    } finally {
-      int closed = LibC.INSTANCE.close(descriptor);
-      if (!complete) {
-        FilesAt.remove(parent, name, false);
-      } else if (closed < 0) {
-        progress.problem(file.name(), "closing it failed");
-      }
-    }
-  }
-
-  private void write(int descriptor, Segment segment, TarReader reader) throws IOException {
-    long done = 0;
-    while (done < segment.length()) {
-      ByteBuffer bytes = reader.data(segment.length() - done);
-      long address = Memory.addressOf(bytes);
-      int length = bytes.remaining();
-      int written = 0;
-      while (written < length) {
-        long count =
-            LibC.INSTANCE.pwrite(
-                descriptor, address + written, length - written, segment.offset() + done + written);
-        if (count < 0) {
-          throw FilesAt.failure();
-        }
-        written += (int) count;
-      }
-      done += length;
-      progress.bytes(length);
     }
   }
 
@@ -270,9 +269,7 @@ public final class TreeLoader implements AutoCloseable {
         List<String> names = FileNames.of(directory.name());
         Integer parent = parentIfThere(names);
         if (parent != null) {
-          attributes
-              .apply(directory, parent, last(names))
-              .forEach(text -> progress.problem(directory.name(), text));
+          report(directory, attributes.apply(directory, parent, last(names)));
         }
       } catch (SystemCallException e) {
         progress.problem(directory.name(), e.getMessage());

@@ -10,17 +10,20 @@ import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.util.ArrayDeque;
-import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,16 +45,21 @@ public final class TreeSaver implements AutoCloseable {
 
   private static final int PART_BYTES = 1 << 20;
   private static final int PARTS_AHEAD = 8;
+  private static final long FINDER_CHECK_MILLIS = 100;
 
   private final int root;
   private final Progress progress;
   private final ExecutorService readers =
       Executors.newFixedThreadPool(READERS, DaemonThreads.numbered("regionfs-save"));
   private final BlockingQueue<Found> found = new ArrayBlockingQueue<>(FILES_AHEAD);
-  private final Thread finder = DaemonThreads.create(this::find, "regionfs-save-names");
+  private final FutureTask<@Nullable Void> finding = new FutureTask<>(this::find);
+  private final Thread finder = DaemonThreads.create(finding, "regionfs-save-names");
 
   /** Names of files with several names, which are in the archive. */
   private final Map<Identity, String> linked = new HashMap<>();
+
+  /** Names of directories whose new files are striped. */
+  private final Set<String> striped = new HashSet<>();
 
   private record Identity(long filesystem, long inode) {
     static Identity of(FileStat stat) {
@@ -89,10 +97,10 @@ public final class TreeSaver implements AutoCloseable {
     }
     finder.start();
     try {
-      Found next = found.take();
+      Found next = next();
       while (next.file != null) {
         save(next.name, next.file, writer);
-        next = found.take();
+        next = next();
       }
     } catch (InterruptedException e) {
       throw interrupted();
@@ -102,56 +110,27 @@ public final class TreeSaver implements AutoCloseable {
 
   // ---- finding and reading ahead
 
-  private void find() {
-    try {
-      find("");
-      found.put(new Found("", null));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // by close()
-    }
+  private @Nullable Void find() throws InterruptedException {
+    new NameFinder(root, progress)
+        .findAll(name -> found.put(new Found(name, readers.submit(() -> start(name)))));
+    found.put(new Found("", null));
+    return null;
   }
 
-  private void find(String directory) throws InterruptedException {
-    found.put(new Found(directory, readers.submit(() -> start(directory))));
-    List<FilesAt.Entry> entries;
-    try {
-      entries = list(directory);
-    } catch (SystemCallException e) {
-      progress.problem(directory, "its contents are missing: " + e.getMessage());
-      return;
-    }
-    for (FilesAt.Entry entry : entries) {
-      String name = directory.isEmpty() ? entry.name() : directory + "/" + entry.name();
-      if (isDirectory(name, entry)) {
-        find(name);
-      } else {
-        found.put(new Found(name, readers.submit(() -> start(name))));
+  /** Fails if the thread that finds the names has failed. */
+  private Found next() throws IOException, InterruptedException {
+    while (true) {
+      Found next = found.poll(FINDER_CHECK_MILLIS, TimeUnit.MILLISECONDS);
+      if (next != null) {
+        return next;
       }
-    }
-  }
-
-  private List<FilesAt.Entry> list(String directory) throws SystemCallException {
-    int descriptor =
-        FilesAt.open(
-            root,
-            directory.isEmpty() ? "." : directory,
-            LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW,
-            0);
-    try {
-      List<FilesAt.Entry> entries = FilesAt.list(descriptor);
-      entries.sort(Comparator.comparing(FilesAt.Entry::name));
-      return entries;
-    } finally {
-      LibC.INSTANCE.close(descriptor);
-    }
-  }
-
-  private boolean isDirectory(String name, FilesAt.Entry entry) {
-    try {
-      int type = entry.type() == 0 ? FilesAt.stat(root, name).type() : entry.type();
-      return type == FileStat.DIRECTORY;
-    } catch (SystemCallException e) {
-      return false; // reading it fails, too, and is noted then
+      try {
+        if (finding.isDone()) {
+          finding.get();
+        }
+      } catch (ExecutionException e) {
+        throw new IOException("its files could not be listed: " + reason(e), e);
+      }
     }
   }
 
@@ -207,7 +186,7 @@ public final class TreeSaver implements AutoCloseable {
       throws IOException, InterruptedException {
     String name = file.described().name();
     long start = writer.position();
-    writer.begin(file.described());
+    writer.begin(withStripes(file.described()));
     String failure = writeBytes(file, first, writer);
     if (failure != null && writer.cutAt(start)) {
       progress.problem(name, "it is missing: " + failure);
@@ -222,6 +201,17 @@ public final class TreeSaver implements AutoCloseable {
       progress.problem(name, change);
     }
     progress.file();
+  }
+
+  /** Marks a file that is not striped although its directory is. */
+  private ArchivedFile withStripes(ArchivedFile file) {
+    if (file.isDirectory() && file.xattrs().containsKey(PlacementAttributes.STRIPE)) {
+      striped.add(file.name());
+    }
+    String directory = file.name().substring(0, Math.max(0, file.name().lastIndexOf('/')));
+    return file.isFile() && file.stripes() == null && striped.contains(directory)
+        ? file.withStripes(PlacementAttributes.NO_STRIPES)
+        : file;
   }
 
   /** Returns why the rest could not be read; null if all is written that there was. */

@@ -18,10 +18,12 @@ import org.jspecify.annotations.Nullable;
 final class ArchiveFile implements AutoCloseable {
   private final Path target;
   private final Path part;
+  private final boolean overwrite;
   private final FileChannel channel;
   private final Thread removal;
 
-  private ArchiveFile(Path target, Path part) throws IOException {
+  private ArchiveFile(Path target, Path part, boolean overwrite) throws IOException {
+    this.overwrite = overwrite;
     this.target = target;
     this.part = part;
     this.channel = FileChannel.open(part, StandardOpenOption.WRITE);
@@ -43,7 +45,8 @@ final class ArchiveFile implements AutoCloseable {
           given + " is there already: give another name, or --overwrite to replace it");
     }
     Path directory = target.resolveSibling("");
-    return new ArchiveFile(target, Files.createTempFile(directory, "." + name + ".", ".part"));
+    return new ArchiveFile(
+        target, Files.createTempFile(directory, "." + name + ".", ".part"), overwrite);
   }
 
   FileChannel channel() {
@@ -58,7 +61,11 @@ final class ArchiveFile implements AutoCloseable {
   /** Gives the archive its name. */
   void complete() throws IOException {
     channel.force(true);
-    Files.move(part, target, StandardCopyOption.ATOMIC_MOVE);
+    if (overwrite) {
+      Files.move(part, target, StandardCopyOption.ATOMIC_MOVE);
+    } else {
+      Files.move(part, target); // fails if somebody has made such a file meanwhile
+    }
     try (FileChannel directory =
         FileChannel.open(target.resolveSibling(""), StandardOpenOption.READ)) {
       directory.force(true);

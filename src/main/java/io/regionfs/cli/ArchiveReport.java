@@ -67,6 +67,7 @@ final class ArchiveReport implements AutoCloseable {
       report.put("bytes", progress.bytes());
       report.put("seconds", seconds());
       report.put("problems", problems.stream().map(ArchiveReport::describe).toList());
+      report.put("warnings", progress.warnings().stream().map(ArchiveReport::describe).toList());
       out.println(Json.write(report));
     } else {
       out.printf("%s: %s in %.1f s%n", done, amount(), seconds());
@@ -74,19 +75,28 @@ final class ArchiveReport implements AutoCloseable {
     out.flush();
     printProblems();
     if (!problems.isEmpty()) {
+      long files = problems.stream().map(Progress.Problem::file).distinct().count();
       throw new CommandException(
-          problems.size() + " files are missing or not as they were: see the lines above");
+          files + " files are missing or not as they were: see the lines above");
     }
   }
 
   void printProblems() {
     close();
+    for (Progress.Warning one : progress.warnings()) {
+      String others = one.files() == 1 ? "" : " (and %,d more)".formatted(one.files() - 1);
+      err.println("warning: " + one.file() + others + ": " + one.reason());
+    }
     progress.problems().forEach(one -> err.println(one.file() + ": " + one.reason()));
     err.flush();
   }
 
   private static Map<String, Object> describe(Progress.Problem problem) {
     return Map.of("file", problem.file(), "reason", problem.reason());
+  }
+
+  private static Map<String, Object> describe(Progress.Warning warning) {
+    return Map.of("file", warning.file(), "reason", warning.reason(), "files", warning.files());
   }
 
   /** Removes the line on the terminal. */

@@ -1,9 +1,11 @@
 package io.regionfs.cli;
 
+import io.regionfs.archive.ArchiveSource;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.TreeLoader;
 import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.Directories;
+import io.regionfs.posix.FileStat;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -37,6 +39,7 @@ import picocli.CommandLine.Spec;
     })
 final class LoadCommand implements Callable<Integer> {
   private static final int MOST_SHOWN = 10;
+  private static final Path STDIN = Path.of("/proc/self/fd/0");
 
   @Spec private @Nullable CommandSpec spec;
 
@@ -61,7 +64,7 @@ final class LoadCommand implements Callable<Integer> {
     try (ArchiveReport report = new ArchiveReport(progress, spec.commandLine().getErr(), json)) {
       try (TreeLoader loader = new TreeLoader(NativePath.of(directory), overwrite, progress)) {
         if (archive.toString().equals("-")) {
-          loader.load(new FileInputStream(FileDescriptor.in).getChannel(), false);
+          loader.load(new FileInputStream(FileDescriptor.in).getChannel(), sourceOf(STDIN));
         } else {
           load(loader);
         }
@@ -79,13 +82,21 @@ final class LoadCommand implements Callable<Integer> {
 
   private void load(TreeLoader loader) throws IOException {
     try (FileChannel file = FileChannel.open(archive, StandardOpenOption.READ)) {
-      boolean seekable = Files.isRegularFile(archive);
-      if (seekable && !overwrite && !loader.isEmpty()) {
+      ArchiveSource source = sourceOf(archive);
+      if (source == ArchiveSource.FILE && !overwrite && !loader.isEmpty()) {
         requireAbsent(loader.present(file));
         file.position(0);
       }
-      loader.load(file, seekable);
+      loader.load(file, source);
     }
+  }
+
+  private static ArchiveSource sourceOf(Path path) throws IOException {
+    return switch ((int) Files.getAttribute(path, "unix:mode") & FileStat.TYPE) {
+      case FileStat.FILE -> ArchiveSource.FILE;
+      case FileStat.BLOCK_DEVICE, FileStat.CHARACTER_DEVICE -> ArchiveSource.DEVICE;
+      default -> ArchiveSource.PIPE;
+    };
   }
 
   private void requireAbsent(List<String> present) {

@@ -28,7 +28,9 @@ public final class FilesAt {
   public static final int EOPNOTSUPP = 95;
 
   public static final int ENXIO = 6;
+  private static final int EINVAL = 22;
   private static final int ERANGE = 34;
+  private static final int RENAME_NOREPLACE = 1;
   private static final int AT_FDCWD = -100;
   private static final int AT_SYMLINK_NOFOLLOW = 0x100;
   private static final int AT_REMOVEDIR = 0x200;
@@ -58,6 +60,8 @@ public final class FilesAt {
     int symlinkat(@In byte[] target, int directory, @In byte[] path);
 
     int linkat(int from, @In byte[] old, int directory, @In byte[] path, int flags);
+
+    int renameat2(int from, @In byte[] old, int directory, @In byte[] path, int flags);
 
     int unlinkat(int directory, @In byte[] path, int flags);
 
@@ -89,7 +93,11 @@ public final class FilesAt {
    */
   public record Entry(String name, int type) {}
 
-  private static byte[] bytes(String text) {
+  /** EINVAL for a NUL byte, at which the kernel would end the name and so use another file. */
+  private static byte[] bytes(String text) throws SystemCallException {
+    if (text.indexOf(0) >= 0) {
+      throw new SystemCallException(EINVAL, "a name contains a NUL byte");
+    }
     byte[] bytes = text.getBytes(StandardCharsets.ISO_8859_1);
     return Arrays.copyOf(bytes, bytes.length + 1);
   }
@@ -227,6 +235,23 @@ public final class FilesAt {
     checked(CALLS.linkat(from, bytes(old), directory, bytes(path), 0));
   }
 
+  /**
+   * @param replace false: EEXIST if the new name is taken
+   */
+  public static void rename(int from, String old, int directory, String path, boolean replace)
+      throws SystemCallException {
+    int flags = replace ? 0 : RENAME_NOREPLACE;
+    if (CALLS.renameat2(from, bytes(old), directory, bytes(path), flags) == 0) {
+      return;
+    }
+    if (replace || LibC.errno() != EINVAL) {
+      throw failure();
+    }
+    // The filesystem does not know the flag, as NFS.
+    link(from, old, directory, path);
+    remove(from, old, false);
+  }
+
   public static void remove(int directory, String path, boolean isDirectory)
       throws SystemCallException {
     checked(CALLS.unlinkat(directory, bytes(path), isDirectory ? AT_REMOVEDIR : 0));
@@ -261,7 +286,7 @@ public final class FilesAt {
   }
 
   /** A path for calls that take no descriptor. */
-  private static byte[] whole(int directory, String path) {
+  private static byte[] whole(int directory, String path) throws SystemCallException {
     return bytes("/proc/self/fd/" + directory + "/" + path);
   }
 

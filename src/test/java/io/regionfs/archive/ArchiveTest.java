@@ -67,7 +67,7 @@ class ArchiveTest {
   private void load(boolean overwrite, Progress progress) throws IOException {
     try (TreeLoader loader = new TreeLoader(loaded.toString(), overwrite, progress);
         FileChannel in = FileChannel.open(archive, StandardOpenOption.READ)) {
-      loader.load(in, true);
+      loader.load(in, ArchiveSource.FILE);
     }
   }
 
@@ -144,7 +144,8 @@ class ArchiveTest {
         List.of(),
         null,
         java.time.Instant.EPOCH,
-        Map.of());
+        Map.of(),
+        null);
   }
 
   @Test

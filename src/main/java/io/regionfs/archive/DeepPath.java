@@ -1,0 +1,37 @@
+package io.regionfs.archive;
+
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.SystemCallException;
+
+/**
+ * A path of any length below a directory, in a form that system calls accept: a directory further
+ * down, and a path from there that is shorter than PATH_MAX.
+ *
+ * @param opened whether {@link #close} closes the directory
+ */
+record DeepPath(int directory, String path, boolean opened) implements AutoCloseable {
+  /** Leaves room for what {@link FilesAt} puts before a path. */
+  private static final int MOST_BYTES = 4000;
+
+  /** The caller closes the result. */
+  static DeepPath of(int root, String path) throws SystemCallException {
+    DeepPath reached = new DeepPath(root, path, false);
+    while (reached.path.length() > MOST_BYTES) {
+      try (DeepPath above = reached) {
+        int slash = above.path.lastIndexOf('/', MOST_BYTES);
+        int flags = FilesAt.O_PATH | FilesAt.O_NOFOLLOW | LibC.O_DIRECTORY;
+        int below = FilesAt.open(above.directory, above.path.substring(0, slash), flags, 0);
+        reached = new DeepPath(below, above.path.substring(slash + 1), true);
+      }
+    }
+    return reached;
+  }
+
+  @Override
+  public void close() {
+    if (opened) {
+      LibC.INSTANCE.close(directory);
+    }
+  }
+}

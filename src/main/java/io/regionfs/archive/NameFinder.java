@@ -1,0 +1,76 @@
+package io.regionfs.archive;
+
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.SystemCallException;
+import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.Iterator;
+import java.util.List;
+
+/**
+ * Finds all names below a directory, depth first and sorted, without recursion.
+ *
+ * @param root the directory; the caller closes it
+ */
+record NameFinder(int root, Progress progress) {
+  /** Gets the path of each file, that of a directory before those of its contents. */
+  interface Receiver {
+    void found(String name) throws InterruptedException;
+  }
+
+  /**
+   * @param prefix empty, or the directory's path with a slash
+   */
+  private record Level(String prefix, Iterator<FilesAt.Entry> left) {}
+
+  void findAll(Receiver receiver) throws InterruptedException {
+    receiver.found("");
+    Deque<Level> levels = new ArrayDeque<>();
+    levels.push(new Level("", list("").iterator()));
+    while (!levels.isEmpty()) {
+      Level level = levels.pop();
+      if (level.left.hasNext()) {
+        FilesAt.Entry entry = level.left.next();
+        if (level.left.hasNext()) {
+          levels.push(level);
+        }
+        String name = level.prefix + entry.name();
+        receiver.found(name);
+        if (isDirectory(name, entry)) {
+          levels.push(new Level(name + "/", list(name).iterator()));
+        }
+      }
+    }
+  }
+
+  private List<FilesAt.Entry> list(String directory) {
+    try (DeepPath at = DeepPath.of(root, directory.isEmpty() ? "." : directory)) {
+      int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
+      int descriptor = FilesAt.open(at.directory(), at.path(), flags, 0);
+      try {
+        List<FilesAt.Entry> entries = FilesAt.list(descriptor);
+        entries.sort(Comparator.comparing(FilesAt.Entry::name));
+        return entries;
+      } finally {
+        LibC.INSTANCE.close(descriptor);
+      }
+    } catch (SystemCallException e) {
+      progress.problem(directory, "its contents are missing: " + e.getMessage());
+      return List.of();
+    }
+  }
+
+  private boolean isDirectory(String name, FilesAt.Entry entry) {
+    if (entry.type() != 0) {
+      return entry.type() == FileStat.DIRECTORY;
+    }
+    try (DeepPath at = DeepPath.of(root, name)) {
+      return FilesAt.stat(at.directory(), at.path()).isDirectory();
+    } catch (SystemCallException e) {
+      return false; // reading it fails, too, and is noted then
+    }
+  }
+}

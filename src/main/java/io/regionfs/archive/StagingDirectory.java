@@ -1,0 +1,56 @@
+package io.regionfs.archive;
+
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.SystemCallException;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * A temporary subdirectory in which files are made that need another placement than their directory
+ * gives. A file gets its stripes only when it is made, and keeps them when it is renamed.
+ *
+ * @param parentNames the path of the directory that the files belong into
+ * @param parent its descriptor
+ * @param failures the parts of the placement that could not be set
+ */
+record StagingDirectory(
+    List<String> parentNames,
+    Map<String, String> placement,
+    int parent,
+    String name,
+    int descriptor,
+    List<String> failures) {
+  private static final int FLAGS = FilesAt.O_PATH | FilesAt.O_NOFOLLOW | LibC.O_DIRECTORY;
+
+  /** The caller calls {@link #remove}, and may close {@code directory} before. */
+  static StagingDirectory in(int directory, List<String> names, Map<String, String> placement)
+      throws SystemCallException {
+    String name = FileNames.temporary();
+    int parent = FilesAt.open(directory, ".", FLAGS, 0);
+    try {
+      FilesAt.makeDirectory(parent, name, 0700);
+      int descriptor = FilesAt.open(parent, name, FLAGS, 0);
+      List<String> failures = Attributes.place(placement, parent, name);
+      return new StagingDirectory(names, placement, parent, name, descriptor, failures);
+    } catch (SystemCallException e) {
+      LibC.INSTANCE.close(parent);
+      throw e;
+    }
+  }
+
+  boolean serves(List<String> names, Map<String, String> wanted) {
+    return parentNames.equals(names) && placement.equals(wanted);
+  }
+
+  void remove(Progress progress) {
+    LibC.INSTANCE.close(descriptor);
+    try {
+      FilesAt.remove(parent, name, true);
+    } catch (SystemCallException e) {
+      progress.problem(String.join("/", parentNames), name + " is left in it: " + e.getMessage());
+    } finally {
+      LibC.INSTANCE.close(parent);
+    }
+  }
+}
