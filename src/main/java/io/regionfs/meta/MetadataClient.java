@@ -11,7 +11,10 @@ import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.Delegated;
+import io.regionfs.proto.FileCountsQuery;
+import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileLock;
+import io.regionfs.proto.FilesAtQuery;
 import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
@@ -463,6 +466,19 @@ public final class MetadataClient implements Metadata {
    */
   public Attributes takeHome(InodeId file, NodeId from, NodeId to, boolean lost) {
     return attributes(commands.send(Operations.takeHome(file, from, to, lost), file));
+  }
+
+  /** As {@link FileCountsQuery}. */
+  public FileGroups fileCounts(List<NodeId> nodes) {
+    FileCountsQuery.Builder query = FileCountsQuery.newBuilder();
+    nodes.forEach(node -> query.addNodes(node.value()));
+    return ask(Query.newBuilder().setFileCounts(query)).getFileGroups();
+  }
+
+  /** As {@link FilesAtQuery}. */
+  public FileGroups filesAt(NodeId node, long after) {
+    FilesAtQuery query = FilesAtQuery.newBuilder().setNode(node.value()).setAfter(after).build();
+    return ask(Query.newBuilder().setFilesAt(query)).getFileGroups();
   }
 
   /** Whether a node's lease is valid. That of a forgotten node is not. */

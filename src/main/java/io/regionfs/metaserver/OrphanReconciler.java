@@ -3,21 +3,27 @@ package io.regionfs.metaserver;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Namespace.Unsettled;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.proto.Attributes;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
+import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.proto.Settle;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,7 +31,8 @@ import org.slf4j.LoggerFactory;
  * Settles files whose writer disappeared without reporting their size, times and memory, which only
  * the home knows. A thread looks for such files when a term begins and when a node joins or leaves.
  * It asks each file's home and proposes the answer as a command. If a home does not answer, its
- * files are tried again when it joins.
+ * files are tried again while it is a member, and when it joins. A file whose writer ended before
+ * the home had made the region is settled as empty.
  *
  * <p>The answer is proposed only if nobody has opened the file since before the home was asked.
  * This is checked within the monitor of {@link Proposals}, so the command comes before any later
@@ -34,6 +41,11 @@ import org.slf4j.LoggerFactory;
 final class OrphanReconciler implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(OrphanReconciler.class);
   private static final Duration ATTEMPT = Duration.ofSeconds(1);
+
+  /** A node that has just joined answers no calls yet. */
+  private static final long FIRST_PAUSE_MILLIS = 100;
+
+  private static final long LONGEST_PAUSE_MILLIS = 30_000;
 
   /**
    * The number of inodes that are examined at once under the replica's lock. Commands can run in
@@ -46,13 +58,16 @@ final class OrphanReconciler implements AutoCloseable {
   private final NodeCalls nodes;
   private final LongPredicate opening;
   private final AtomicBoolean asked = new AtomicBoolean();
-  private final ExecutorService executor =
-      Executors.newSingleThreadExecutor(DaemonThreads.named("orphan-reconciler"));
+  private final ScheduledExecutorService executor =
+      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("orphan-reconciler"));
 
   /** The inode that is being settled; 0 if a node has opened it since. */
   private volatile long watched;
 
   private volatile boolean closed;
+
+  /** The next attempt for members that were silent. Only the thread uses it. */
+  private @Nullable Future<?> retry;
 
   /**
    * @param opening whether a command that opens this inode is in progress
@@ -68,7 +83,11 @@ final class OrphanReconciler implements AutoCloseable {
   void look() {
     if (asked.compareAndSet(false, true)) {
       try {
-        executor.execute(this::settleAll);
+        executor.execute(
+            () -> {
+              asked.set(false);
+              settleAll(FIRST_PAUSE_MILLIS);
+            });
       } catch (RejectedExecutionException e) {
         LOG.debug("The term is over", e);
       }
@@ -78,13 +97,18 @@ final class OrphanReconciler implements AutoCloseable {
   /** Called after a command was applied. */
   void applied(Operation operation) {
     boolean opened = operation.hasOpen() && operation.getOpen().getInode() == watched;
-    if (opened || operation.hasDelegated()) {
+    if (opened || operation.hasDelegated() || operation.hasMoveFile()) {
       watched = 0;
     }
   }
 
-  private void settleAll() {
-    asked.set(false);
+  /**
+   * @param pauseMillis before the next attempt, if a member does not answer
+   */
+  private void settleAll(long pauseMillis) {
+    if (retry != null) {
+      retry.cancel(false);
+    }
     Set<Integer> silent = new HashSet<>();
     int settled = 0;
     try {
@@ -97,6 +121,12 @@ final class OrphanReconciler implements AutoCloseable {
           }
         }
       }
+      if (replica.read(n -> silent.stream().anyMatch(n.nodes()::isLiving))) {
+        long next = Math.min(pauseMillis * 3 / 2, LONGEST_PAUSE_MILLIS);
+        retry = executor.schedule(() -> settleAll(next), pauseMillis, TimeUnit.MILLISECONDS);
+      }
+    } catch (RejectedExecutionException e) {
+      LOG.debug("The term is over", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the term is over
     } catch (RuntimeException e) {
@@ -112,21 +142,32 @@ final class OrphanReconciler implements AutoCloseable {
     if (!isUnsettled(file)) {
       return 0;
     }
+    Query query = Query.newBuilder().setAttributesOf(file.inode()).build();
+    Attributes known = replica.read(n -> n.query(query)).getAttributes();
     HomeCall stat =
-        HomeCall.newBuilder().setInode(file.inode()).setStat(Ping.getDefaultInstance()).build();
+        HomeCall.newBuilder()
+            .setInode(file.inode())
+            .setStat(Ping.getDefaultInstance())
+            .setMaybeUnwritten(
+                known.getSize() == 0
+                    && known.getCopiesCount() == 0
+                    && known.getStripeHostsCount() == 0)
+            .build();
     Reply reply = nodes.call(file.home(), Request.newBuilder().setHome(stat), ATTEMPT);
     if (reply == null) {
       silent.add(file.home());
       return 0;
     }
-    if (reply.getErrno() != 0 || !reply.getHome().hasStat()) {
+    boolean unwritten = reply.getHome().hasUnwritten();
+    if (reply.getErrno() != 0 || !(unwritten || reply.getHome().hasStat())) {
       LOG.debug("Inode {} cannot be settled: {}", file.inode(), reply.getDetail());
       return 0;
     }
-    Operation settle =
-        Operation.newBuilder()
-            .setSettle(reply.getHome().getStat().toBuilder().setInode(file.inode()))
-            .build();
+    Settle.Builder values =
+        unwritten
+            ? Settle.newBuilder().setMtime(known.getMtime()).setCtime(known.getCtime())
+            : reply.getHome().getStat().toBuilder();
+    Operation settle = Operation.newBuilder().setSettle(values.setInode(file.inode())).build();
     return proposals.proposeIf(settle, () -> isUndisturbed(file)) ? 1 : 0;
   }
 
@@ -135,7 +176,7 @@ final class OrphanReconciler implements AutoCloseable {
   }
 
   private boolean isUnsettled(Unsettled file) {
-    return !replica.<List<Unsettled>>read(n -> n.unsettled(file.inode(), 1)).isEmpty();
+    return replica.<List<Unsettled>>read(n -> n.unsettled(file.inode(), 1)).contains(file);
   }
 
   /** Does not wait. */

@@ -4,12 +4,14 @@ import static io.regionfs.metaserver.state.Tree.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.metaserver.state.Tree;
+import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Membership;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -109,6 +111,28 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     serveHome(7001);
     join("home", 7001);
     await(() -> !attributes(file).getAtHome());
+  }
+
+  @Test
+  void aFileThatWasNeverWrittenIsEmptyAlsoIfItsHomeIsStillStarting() throws Exception {
+    log.elect(true, 1, "here");
+    RpcHandler starting =
+        (request, responder) -> {
+          Reply.Builder reply = Reply.newBuilder();
+          if (request.getHome().getMaybeUnwritten() && asked.incrementAndGet() > 3) {
+            reply.getHomeBuilder().setUnwritten(Ping.getDefaultInstance());
+          } else if (request.hasHome()) {
+            reply.setErrno(Errno.EAGAIN.code());
+          }
+          responder.reply(reply.build());
+        };
+    transport().serve(new InetSocketAddress(InetAddress.getLoopbackAddress(), 7001), starting);
+    int home = join("home", 7001);
+    long file = createOpenBy(home, home);
+    Attributes created = attributes(file);
+    join("home", 7001);
+    await(() -> !attributes(file).getAtHome());
+    assertThat(attributes(file)).isEqualTo(created.toBuilder().setAtHome(false).build());
   }
 
   @Test

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class MutationListener {
   private final Changes changes = new Changes();
+  private final FileCensus census = new FileCensus();
 
   /** The inodes that the present command may change, each once. */
   private final List<Touched> touched = new ArrayList<>();
@@ -25,8 +26,10 @@ final class MutationListener {
   /**
    * @param made whether this command created the inode
    * @param visible the checksum of what clients could see before the command
+   * @param layout under which the census counted the inode before the command
    */
-  private record Touched(Inode inode, boolean made, long visible) {}
+  private record Touched(
+      Inode inode, boolean made, long visible, FileCensus.@Nullable Layout layout) {}
 
   void begin() {
     changes.clear();
@@ -41,7 +44,7 @@ final class MutationListener {
       preImages.save(inode);
     }
     sum -= inode.print();
-    touched.add(new Touched(inode, false, inode.visible()));
+    touched.add(new Touched(inode, false, inode.visible(), FileCensus.layoutOf(inode)));
     inode.setTouched(true);
   }
 
@@ -67,7 +70,7 @@ final class MutationListener {
     if (preImages != null) {
       preImages.added(inode.id);
     }
-    touched.add(new Touched(inode, true, 0));
+    touched.add(new Touched(inode, true, 0, null));
     inode.setTouched(true);
   }
 
@@ -149,6 +152,7 @@ final class MutationListener {
     for (Touched one : touched) {
       Inode inode = one.inode;
       inode.setTouched(false);
+      census.changed(one.layout, inode.isGone() ? null : FileCensus.layoutOf(inode));
       if (!inode.isGone()) {
         sum += inode.print();
       }
@@ -161,6 +165,11 @@ final class MutationListener {
       changes.clear();
       hidden = false;
     }
+  }
+
+  /** Valid between two commands. */
+  FileCensus census() {
+    return census;
   }
 
   Changes changes() {

@@ -298,9 +298,12 @@ public final class Namespace {
   /** Answers a query about names and inodes. */
   public Reply query(Query query) {
     try {
-      return query.hasDelegatedPart()
-          ? delegated.part(query.getDelegatedPart())
-          : queries.answer(query);
+      return switch (query.getQueryCase()) {
+        case DELEGATED_PART -> delegated.part(query.getDelegatedPart());
+        case FILE_COUNTS -> mutations.census().count(query.getFileCounts(), inodes, nodes);
+        case FILES_AT -> FileCensus.list(query.getFilesAt(), inodes);
+        default -> queries.answer(query);
+      };
     } catch (RefusedException refusal) {
       return FixedReplies.of(refusal);
     }
