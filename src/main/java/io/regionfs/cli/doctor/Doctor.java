@@ -70,6 +70,6 @@ public final class Doctor {
             + System.getProperty("java.home");
     return Runtime.version().feature() >= 17
         ? Finding.ok("java", found)
-        : Finding.fail("java", found, "install Java 17: openjdk-17-jre-headless");
+        : Finding.fail("java", found, "install Java 17 or newer: default-jre-headless");
   }
 }
