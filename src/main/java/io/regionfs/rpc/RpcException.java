@@ -1,5 +1,7 @@
 package io.regionfs.rpc;
 
+import io.regionfs.auth.NobodyListensException;
+
 /** A call that ended without a reply. */
 public final class RpcException extends Exception {
   /** Whether the peer may have carried out the request. */
@@ -27,5 +29,10 @@ public final class RpcException extends Exception {
 
   public Outcome outcome() {
     return outcome;
+  }
+
+  /** Whether the peer's host has said that no process serves the port. */
+  public boolean nobodyListens() {
+    return getCause() instanceof NobodyListensException;
   }
 }

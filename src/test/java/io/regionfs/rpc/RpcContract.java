@@ -270,6 +270,7 @@ public abstract class RpcContract {
     try (RpcClient client = transport.client(gone)) {
       assertThat(failureOf(client, request(1), SHORT).outcome()).isEqualTo(Outcome.NOT_SENT);
       assertThat(failureOf(client, request(1), SHORT).outcome()).isEqualTo(Outcome.NOT_SENT);
+      assertThat(failureOf(client, request(1), Duration.ofSeconds(30)).nobodyListens()).isTrue();
     }
   }
 

@@ -13,6 +13,7 @@ import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaConnParam;
 import com.ibm.disni.verbs.RdmaEventChannel;
 import io.regionfs.auth.ClientProof;
+import io.regionfs.auth.NobodyListensException;
 import io.regionfs.auth.RefusedException;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -72,7 +73,7 @@ public final class ChallengeRequest implements AutoCloseable {
     PrivateData.connect(id, new RdmaConnParam(), ClientProof.hello());
     byte[] answer = await(events, EventType.RDMA_CM_EVENT_REJECTED, until);
     if (answer.length == 0) {
-      throw new ConnectException("disconnected: REJECTED");
+      throw new NobodyListensException();
     }
     return answer;
   }

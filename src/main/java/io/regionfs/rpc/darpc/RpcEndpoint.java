@@ -10,6 +10,7 @@ import com.ibm.disni.verbs.RdmaCmEvent;
 import com.ibm.disni.verbs.RdmaCmEvent.EventType;
 import com.ibm.disni.verbs.RdmaCmId;
 import io.regionfs.auth.ClientProof;
+import io.regionfs.auth.NobodyListensException;
 import io.regionfs.auth.RefusedException;
 import io.regionfs.auth.cm.PrivateData;
 import java.io.IOException;
@@ -55,6 +56,8 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
 
   /** Whether a proof of the cluster's secret was missing. */
   private volatile boolean refused;
+
+  private volatile boolean nobodyListens;
 
   private volatile boolean heard = true;
   private int silentTicks;
@@ -145,6 +148,7 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
           RDMA_CM_EVENT_TIMEWAIT_EXIT -> {
         String refusal = ClientProof.refusal(PrivateData.of(event));
         refused |= !refusal.isEmpty();
+        nobodyListens |= refusal.isEmpty() && type == EventType.RDMA_CM_EVENT_REJECTED;
         lose(
             refusal.isEmpty()
                 ? "disconnected: " + type.name().substring("RDMA_CM_EVENT_".length())
@@ -194,6 +198,9 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
         TimeUnit.NANOSECONDS.timedWait(stageLock, left);
       }
       if (lossReason != null) {
+        if (nobodyListens) {
+          throw new NobodyListensException();
+        }
         String reason = String.valueOf(lossReason);
         throw refused ? new RefusedException(reason) : new ConnectException(reason);
       }

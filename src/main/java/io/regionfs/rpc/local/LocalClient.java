@@ -1,5 +1,6 @@
 package io.regionfs.rpc.local;
 
+import io.regionfs.auth.NobodyListensException;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.LargeCalls;
@@ -38,7 +39,8 @@ final class LocalClient implements RpcClient {
     }
     LocalServer server = transport.serverAt(peer);
     if (server == null) {
-      throw new RpcException(Outcome.NOT_SENT, "no server at " + peer);
+      throw new RpcException(
+          Outcome.NOT_SENT, "no server at " + peer, new NobodyListensException());
     }
     LocalCall call = new LocalCall();
     calls.add(call);
