@@ -9,6 +9,7 @@ import io.regionfs.fs.Coherence;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.FsOptions;
 import io.regionfs.fs.Lifetime;
+import io.regionfs.fs.NodeLease;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
@@ -116,7 +117,8 @@ public final class ClusterClient implements AutoCloseable {
                   metadata,
                   new FollowingRegions(regions, metadata),
                   membership.node(),
-                  new FsOptions(fabric.description(), false, Coherence.NONE, Lifetime.FILE, true)));
+                  new FsOptions(fabric.description(), false, Coherence.NONE, Lifetime.FILE, true),
+                  new NodeLease(membership::areLocksHeld, membership::lostLeases)));
       Membership.Load nothing = new Membership.Load(0, 0, 0, fabric.description());
       membership.start(() -> nothing, new Duties(files));
       lifetimes.add("last calls", () -> metadata.giveUpAfter(LAST_CALLS));
@@ -223,6 +225,10 @@ public final class ClusterClient implements AutoCloseable {
       Consumer<Runnable> command)
       throws IOException {
     return lent.lend(memory, directory, name, mode, caller, membership.node(), command);
+  }
+
+  public String clusterId() {
+    return membership.clusterId();
   }
 
   public MetadataClient metadata() {

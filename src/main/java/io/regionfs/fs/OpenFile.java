@@ -100,6 +100,14 @@ public interface OpenFile extends AutoCloseable {
     throw new FsException(Errno.ENOSYS, "no locks");
   }
 
+  /**
+   * Makes a change of the file that does not go through this object, such as ftruncate(2). As a
+   * write, it fails with EIO if others may have got a lock that was taken through this object.
+   */
+  default void changeUnderLocks(Runnable change) {
+    change.run();
+  }
+
   /** A lock of another owner that conflicts with this one (F_GETLK); null if there is none. */
   default @Nullable LockRequest conflicting(LockRequest request) {
     throw new FsException(Errno.ENOSYS, "no locks");

@@ -192,6 +192,12 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
+  public void changeUnderLocks(Runnable change) {
+    locks.requireKept();
+    locks.write(change);
+  }
+
+  @Override
   public @Nullable LockRequest conflicting(LockRequest request) {
     return locks.conflicting(request);
   }

@@ -138,7 +138,7 @@ final class Dispatcher implements AutoCloseable {
       case Opcode.WRITE -> files.write(in, out);
       case Opcode.LOOKUP -> names.lookup(in, out);
       case Opcode.GETATTR -> inodes.getattr(in, out);
-      case Opcode.SETATTR -> inodes.setattr(in, out);
+      case Opcode.SETATTR -> inodes.setattr(in, out, files.truncatedBy(in));
       case Opcode.READLINK -> inodes.readlink(in, out);
       case Opcode.STATX -> inodes.statx(in, out);
       case Opcode.STATFS -> inodes.statfs(in, out);

@@ -19,6 +19,7 @@ import io.regionfs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fuse.protocol.RequestLayout.Lseek;
 import io.regionfs.fuse.protocol.RequestLayout.Open;
 import io.regionfs.fuse.protocol.RequestLayout.Read;
+import io.regionfs.fuse.protocol.RequestLayout.SetAttr;
 import io.regionfs.fuse.protocol.RequestLayout.Write;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Caller;
@@ -90,6 +91,14 @@ final class FileHandlers implements AutoCloseable {
     int flags = kills ? open | FileSystem.OPEN_KILLS : open;
     OpenFile file = fileSystem.open(in.node(), flags, in.caller());
     boolean unused = sendOpened(out, ReplyLayout.Header.BYTES, file);
+  }
+
+  /** The open file through which a SETATTR request changes the size; null if there is none. */
+  @Nullable OpenFile truncatedBy(Request in) {
+    int both = SetAttr.HAS_SIZE | SetAttr.HAS_HANDLE;
+    return (in.int32(SetAttr.VALID) & both) == both
+        ? files.get(in.int64(SetAttr.HANDLE)).file
+        : null;
   }
 
   void create(Request in, Reply out) {

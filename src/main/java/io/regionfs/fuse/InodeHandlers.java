@@ -1,6 +1,7 @@
 package io.regionfs.fuse;
 
 import io.regionfs.fs.FileSystem;
+import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout;
@@ -16,6 +17,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.util.function.ObjLongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /** Handles requests about one inode, open or not, and about the filesystem as a whole. */
 final class InodeHandlers {
@@ -64,12 +66,24 @@ final class InodeHandlers {
     void send(Reply out, Attributes attributes, long validNanos);
   }
 
-  void setattr(Request in, Reply out) {
+  /**
+   * @param truncated the open file of ftruncate(2); null for other calls
+   */
+  void setattr(Request in, Reply out, @Nullable OpenFile truncated) {
     Attributes attributes =
         caches.isRefreshing(in.thread()) || failedWrites.isUndoneBy(in)
             ? fileSystem.attributes(in.node())
-            : fileSystem.setAttributes(in.node(), change(in));
+            : set(in, truncated);
     AttributeWriter.sendAttributes(out, attributes, 0);
+  }
+
+  private Attributes set(Request in, @Nullable OpenFile truncated) {
+    if (truncated == null) {
+      return fileSystem.setAttributes(in.node(), change(in));
+    }
+    Attributes[] changed = new Attributes[1];
+    truncated.changeUnderLocks(() -> changed[0] = fileSystem.setAttributes(in.node(), change(in)));
+    return changed[0];
   }
 
   /** What a SETATTR request changes. */

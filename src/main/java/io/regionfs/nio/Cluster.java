@@ -16,6 +16,9 @@ import java.util.function.Consumer;
 interface Cluster extends AutoCloseable {
   ClusterAddress address();
 
+  /** The same whichever of its addresses the cluster was joined by. */
+  String id();
+
   FileSystem files();
 
   /**

@@ -43,7 +43,7 @@ final class ClusterAsynchronousChannel extends AsynchronousFileChannel {
           T result;
           try {
             result = operation.call();
-          } catch (Exception e) {
+          } catch (Throwable e) { // also an Error: the program waits for its handler
             handler.failed(e, attachment);
             return;
           }

@@ -2,6 +2,7 @@ package io.regionfs.nio;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
@@ -269,6 +270,10 @@ final class ClusterFileChannel extends FileChannel {
   public long size() throws IOException {
     requireOpen();
     return fileSystem.requests().ask(path, bytes::size);
+  }
+
+  InodeId inode() {
+    return opened.inode();
   }
 
   @Override

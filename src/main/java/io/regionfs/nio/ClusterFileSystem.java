@@ -63,6 +63,11 @@ final class ClusterFileSystem extends FileSystem {
     return cluster.address();
   }
 
+  /** A program can have one cluster open twice, by different addresses. */
+  boolean isSameCluster(ClusterFileSystem other) {
+    return cluster.id().equals(other.cluster.id());
+  }
+
   UserRequests requests() {
     return requests;
   }

@@ -142,6 +142,23 @@ final class ClusterFiles {
     requests.command(path, null, () -> requests.doAt(path, false, this::remove));
   }
 
+  /** Removes a name, unless somebody has given it to another inode meanwhile. */
+  void removeIfOf(InodeId inode, ClusterPath path) throws IOException {
+    requests.command(
+        path,
+        null,
+        () ->
+            requests.doAt(
+                path,
+                false,
+                place -> {
+                  Attributes found = place.found();
+                  if (found != null && found.inode().equals(inode)) {
+                    remove(place);
+                  }
+                }));
+  }
+
   private void remove(Place place) {
     Attributes found = place.existing();
     InodeId directory = place.directory().inode();

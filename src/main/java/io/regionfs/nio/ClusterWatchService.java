@@ -138,6 +138,8 @@ final class ClusterWatchService implements WatchService {
       }
     } catch (InterruptedException e) {
       LOG.debug("the service is closed");
+    } finally {
+      end(); // after an Error, nobody may go on waiting for events
     }
   }
 
@@ -206,16 +208,19 @@ final class ClusterWatchService implements WatchService {
     return Objects.requireNonNull(taken(ready.take()));
   }
 
+  private synchronized void end() {
+    if (!closed) {
+      closed = true;
+      keys.values().forEach(ClusterWatchKey::cancel);
+      ready.clear();
+      ready.add(new Ready(null));
+      fileSystem.closed(this);
+    }
+  }
+
   @Override
   public void close() throws IOException {
-    if (closed) {
-      return;
-    }
-    closed = true;
-    keys.values().forEach(ClusterWatchKey::cancel);
-    ready.clear();
-    ready.add(new Ready(null));
-    fileSystem.closed(this);
+    end();
     thread.interrupt();
     boolean interrupted = false;
     try {

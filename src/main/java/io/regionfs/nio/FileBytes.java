@@ -238,8 +238,8 @@ final class FileBytes {
   }
 
   void truncate(long size) {
-    fileSystem.setAttributes(
-        inode, new AttributeChange(null, null, null, size, null, null, killed));
+    AttributeChange change = new AttributeChange(null, null, null, size, null, null, killed);
+    file.changeUnderLocks(() -> fileSystem.setAttributes(inode, change));
   }
 
   /** What is written is at the home already, but names may still be on their way. */

@@ -1,11 +1,13 @@
 package io.regionfs.nio;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.TimeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.CopyOption;
 import java.nio.file.DirectoryNotEmptyException;
@@ -16,6 +18,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Copies one file, link or directory, also to another cluster. */
 record FileCopy(ClusterPath source, ClusterPath target) {
@@ -40,42 +43,50 @@ record FileCopy(ClusterPath source, ClusterPath target) {
     copy(replace, copyAttributes, follow);
   }
 
-  void copy(boolean replace, boolean copyAttributes, boolean follow) throws IOException {
+  /**
+   * What is at the target is removed only when the source has proved to be readable.
+   *
+   * @return false if the target is the source, and nothing was done
+   */
+  @CanIgnoreReturnValue
+  boolean copy(boolean replace, boolean copyAttributes, boolean follow) throws IOException {
     Attributes from = source.getFileSystem().files().attributes(source, follow);
-    if (!clearTarget(from, replace)) {
-      return;
-    }
     ClusterFiles files = target.getFileSystem().files();
+    Attributes present = files.attributesIfExists(target);
+    if (present != null && isSource(present, from)) {
+      return false;
+    }
+    if (present != null && !replace) {
+      throw new FileAlreadyExistsException(target.toString());
+    }
     switch (from.type()) {
-      case DIRECTORY -> files.makeDirectory(target, from.mode());
-      case SYMLINK -> files.makeSymlink(target, source.getFileSystem().files().readLink(source));
-      case FILE -> copyBytes(from);
+      case DIRECTORY -> {
+        clear(present);
+        files.makeDirectory(target, from.mode());
+      }
+      case SYMLINK -> {
+        byte[] link = source.getFileSystem().files().readLink(source);
+        clear(present);
+        files.makeSymlink(target, link);
+      }
+      case FILE -> copyBytes(from, present);
       default -> throw new FileSystemException(source.toString(), null, "not a regular file");
     }
     if (copyAttributes) {
       copyAttributes(files, from);
     }
-  }
-
-  private boolean isWithinCluster() {
-    return source.getFileSystem() == target.getFileSystem();
-  }
-
-  /** Makes room for the copy. False if the target is the source already. */
-  private boolean clearTarget(Attributes from, boolean replace) throws IOException {
-    ClusterFiles files = target.getFileSystem().files();
-    Attributes present = files.attributesIfExists(target);
-    if (present == null) {
-      return true;
-    }
-    if (isWithinCluster() && present.inode().equals(from.inode())) {
-      return false;
-    }
-    if (!replace) {
-      throw new FileAlreadyExistsException(target.toString());
-    }
-    delete(target);
     return true;
+  }
+
+  private boolean isSource(Attributes present, Attributes from) {
+    return source.getFileSystem().isSameCluster(target.getFileSystem())
+        && present.inode().equals(from.inode());
+  }
+
+  private void clear(@Nullable Attributes present) throws IOException {
+    if (present != null) {
+      delete(target);
+    }
   }
 
   static void delete(ClusterPath path) throws IOException {
@@ -89,12 +100,22 @@ record FileCopy(ClusterPath source, ClusterPath target) {
     }
   }
 
-  /** Within a cluster, the homes copy the bytes. */
-  private void copyBytes(Attributes from) throws IOException {
+  private void copyBytes(Attributes from, @Nullable Attributes present) throws IOException {
     OpenMode reading = OpenMode.of(Set.of(StandardOpenOption.READ));
+    try (FileChannel in = source.getFileSystem().open(source, reading, 0, true)) {
+      if (present != null) {
+        in.read(ByteBuffer.allocate(1), 0); // fails if its home is gone
+        delete(target);
+      }
+      copyToNew(in, from.mode());
+    }
+  }
+
+  /** Within a cluster, the homes copy the bytes. A failure removes only the file made here. */
+  private void copyToNew(FileChannel in, int mode) throws IOException {
     OpenMode writing = OpenMode.of(Set.of(StandardOpenOption.WRITE, StandardOpenOption.CREATE_NEW));
-    try (FileChannel in = source.getFileSystem().open(source, reading, 0, true);
-        FileChannel out = target.getFileSystem().open(target, writing, from.mode(), true)) {
+    ClusterFileChannel out = target.getFileSystem().open(target, writing, mode, true);
+    try (out) {
       long copied = 0;
       long count;
       do {
@@ -103,7 +124,7 @@ record FileCopy(ClusterPath source, ClusterPath target) {
       } while (count > 0);
     } catch (IOException e) {
       try {
-        target.getFileSystem().files().remove(target);
+        target.getFileSystem().files().removeIfOf(out.inode(), target);
       } catch (IOException left) {
         e.addSuppressed(left);
       }

@@ -18,6 +18,7 @@ import java.util.Objects;
 /** Moves one file, link or directory. Within a cluster this is one step for all hosts. */
 record FileMove(ClusterPath source, ClusterPath target) {
   private static final int RENAME_NOREPLACE = 1;
+  private static final int RENAME_EXCHANGE = 2;
 
   void move(CopyOption... options) throws IOException {
     boolean replace = false;
@@ -55,11 +56,31 @@ record FileMove(ClusterPath source, ClusterPath target) {
         throw new DirectoryNotEmptyException(target.toString());
       }
       boolean otherType = Failures.is(e, Errno.EISDIR) || Failures.is(e, Errno.ENOTDIR);
-      if (!otherType || atomic || files.attributesIfExists(target) == null) {
+      if (!otherType || atomic) {
         throw e;
       }
-      // A file cannot replace a directory in one step, nor a directory a file.
-      FileCopy.delete(target);
+      replaceOtherType(files, e);
+    }
+  }
+
+  /**
+   * rename(2) lets no file replace a directory, nor a directory a file.
+   *
+   * @param refusal thrown if it had another cause, such as a file in the middle of a path
+   */
+  private void replaceOtherType(ClusterFiles files, FileSystemException refusal)
+      throws IOException {
+    boolean movesDirectory = files.attributes(source, false).type() == FileType.DIRECTORY;
+    Attributes present = files.attributesIfExists(target);
+    if (present == null || movesDirectory == (present.type() == FileType.DIRECTORY)) {
+      throw refusal;
+    }
+    if (movesDirectory) {
+      // The file stays if the directory cannot move, for example into another quota.
+      files.rename(source, target, RENAME_EXCHANGE);
+      files.removeIfOf(present.inode(), source);
+    } else {
+      FileCopy.delete(target); // only if it is empty
       files.rename(source, target, RENAME_NOREPLACE);
     }
   }
@@ -78,7 +99,8 @@ record FileMove(ClusterPath source, ClusterPath target) {
         }
       }
     }
-    new FileCopy(source, target).copy(replace, true, false);
-    FileCopy.delete(source);
+    if (new FileCopy(source, target).copy(replace, true, false)) {
+      source.getFileSystem().files().removeIfOf(from.inode(), source);
+    }
   }
 }

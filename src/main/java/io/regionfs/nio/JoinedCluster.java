@@ -37,6 +37,11 @@ record JoinedCluster(ClusterAddress address, ClusterClient client, boolean isRea
   }
 
   @Override
+  public String id() {
+    return client.clusterId();
+  }
+
+  @Override
   public FileSystem files() {
     return client.files();
   }

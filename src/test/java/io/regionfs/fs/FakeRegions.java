@@ -45,7 +45,7 @@ public final class FakeRegions implements Regions {
   volatile Runnable whileSent = () -> {};
 
   /** Runs during each write. */
-  volatile Runnable whileWritten = () -> {};
+  public volatile Runnable whileWritten = () -> {};
 
   /** Whether a host lends memory and has some left. */
   volatile boolean room = true;

@@ -1,8 +1,12 @@
 package io.regionfs.nio;
 
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -26,8 +30,11 @@ import java.nio.file.WatchKey;
 import java.nio.file.WatchService;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -279,6 +286,63 @@ class ClusterFileSystemTest {
           .isInstanceOf(FileSystemException.class)
           .hasMessageContaining("different clusters");
     }
+  }
+
+  @Test
+  void aFileIsNotReplacedByItselfThroughAnotherAddress() throws IOException {
+    Path file = Files.writeString(one.getPath("/file"), "kept");
+    Files.copy(file, two.getPath("/file"), StandardCopyOption.REPLACE_EXISTING);
+    Files.move(file, two.getPath("/file"), StandardCopyOption.REPLACE_EXISTING);
+    assertThat(file).hasContent("kept");
+  }
+
+  @Test
+  void aSourceThatCannotBeReadLeavesTheTarget() throws IOException {
+    Files.setAttribute(one.getPath("/"), "unix:mode", 0777);
+    Files.setAttribute(Files.writeString(one.getPath("/closed"), "x"), "unix:mode", 0);
+    ClusterFileSystem user = cluster.as(2, 54_321);
+    Path target = Files.writeString(user.getPath("/target"), "kept");
+    assertThatThrownBy(
+            () -> Files.copy(user.getPath("/closed"), target, StandardCopyOption.REPLACE_EXISTING))
+        .isInstanceOf(AccessDeniedException.class);
+    assertThat(target).hasContent("kept");
+  }
+
+  @Test
+  void ofTwoCopiesToOneNameTheLoserLeavesTheWinnersFile() throws Exception {
+    Path file = Files.writeString(one.getPath("/file"), "x");
+    for (int round = 0; round < 50; round++) {
+      Path target = one.getPath("/copy" + round);
+      CyclicBarrier start = new CyclicBarrier(2);
+      Callable<Path> copy =
+          () -> {
+            start.await();
+            return Files.copy(file, target);
+          };
+      var unused = others.invokeAll(List.of(copy, copy));
+      assertThat(target).hasContent("x");
+    }
+  }
+
+  @Test
+  void aCopyThatFailsRemovesOnlyItsOwnFile() throws IOException {
+    Path file = Files.writeString(one.getPath("/file"), "x");
+    Path other = Files.writeString(two.getPath("/other"), "kept");
+    Path target = one.getPath("/target");
+    cluster.regions.whileWritten =
+        () -> {
+          throw new FsException(Errno.EDQUOT, "by the test");
+        };
+    assertThatThrownBy(() -> Files.copy(file, target)).hasMessageContaining("by the test");
+    assertThat(target).doesNotExist();
+    cluster.regions.whileWritten =
+        () -> {
+          assertThatCode(() -> Files.move(other, two.getPath("/target"), ATOMIC_MOVE))
+              .doesNotThrowAnyException();
+          throw new FsException(Errno.EDQUOT, "by the test");
+        };
+    assertThatThrownBy(() -> Files.copy(file, target)).hasMessageContaining("by the test");
+    assertThat(target).hasContent("kept");
   }
 
   @Test

@@ -19,6 +19,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,7 @@ final class TestCluster implements AutoCloseable {
   private static final ClusterAddress ADDRESS = new ClusterAddress(List.of("alpha:7470"));
 
   final FakeRegions regions = new FakeRegions();
+  private final String id = UUID.randomUUID().toString();
   private final TestService service;
   private final RegionFileSystem one;
   private final RegionFileSystem two;
@@ -76,6 +78,11 @@ final class TestCluster implements AutoCloseable {
     @Override
     public ClusterAddress address() {
       return ADDRESS;
+    }
+
+    @Override
+    public String id() {
+      return id;
     }
 
     @Override

@@ -194,6 +194,22 @@ public interface TreeContract {
   }
 
   @Test
+  default void aMoveWithoutASourceLeavesTheTarget() throws IOException {
+    Path file = Files.writeString(at("file"), "x");
+    Path target = Files.writeString(at("target"), "kept");
+    assertThatThrownBy(() -> Files.move(file.resolve("below"), target, REPLACE_EXISTING))
+        .isInstanceOf(FileSystemException.class);
+    assertThat(target).hasContent("kept");
+  }
+
+  @Test
+  default void aDirectoryReplacesAFile() throws IOException {
+    Files.createDirectories(at("a/b"));
+    Files.move(at("a"), Files.createFile(at("file")), REPLACE_EXISTING);
+    assertThat(walk()).containsExactly("", "file", "file/b");
+  }
+
+  @Test
   default void moves() throws IOException {
     Path file = Files.writeString(at("file"), "1");
     Files.createDirectories(at("a/b"));
