@@ -25,6 +25,15 @@ public interface BackingFile extends AutoCloseable {
     return readAt() != null;
   }
 
+  /**
+   * Whether the kernel may have refused to write this file for lack of memory, which it does not
+   * report: the host's memory is nearly full, or was when the file last shrank. False after {@link
+   * #close}.
+   */
+  default boolean metFullMemory() {
+    return false;
+  }
+
   /** Does the same as {@link #close}, and returns {@link #readAt} from before. */
   default @Nullable Instant end() {
     Instant read = readAt();

@@ -372,6 +372,9 @@ final class OpenInode {
     if (region.isEnded()) {
       return region.endedFailure();
     }
+    if (failure.errno() == Errno.ENOSPC) {
+      region.refusedMemory();
+    }
     if (failure.errno() != Errno.EIO) {
       return failure;
     }

@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
  * same inode both ways at a time, so this is decided once, until nobody has the inode open.
  *
  * <p>Guarded by the lock of the {@link OpenInode} it belongs to. Needing no lock: {@link #region},
- * {@link #isPassed}, {@link #readByKernelAt}, {@link #end}, and the questions whether the inode is
- * lost or has ended.
+ * {@link #isPassed}, {@link #readByKernelAt}, {@link #refusedMemory}, {@link #end}, and the
+ * questions whether the inode is lost or has ended.
  */
 final class OpenRegion {
   private static final Logger LOG = LoggerFactory.getLogger(OpenRegion.class);
@@ -316,7 +316,10 @@ final class OpenRegion {
   @Nullable BackingFile passThrough(boolean write) {
     if (!passingDecided) {
       try {
-        passed = policy.allows(home, write, regions.hasRoomToGrow()) ? backingFile() : null;
+        passed =
+            policy.allows(home, write, regions.hasRoomToGrow()) && policy.hasDescriptor()
+                ? backingFile()
+                : null;
       } catch (FsException e) {
         LOG.debug("inode {} is not passed through: {}", id, e.getMessage());
       }
@@ -332,6 +335,13 @@ final class OpenRegion {
     }
     Region region = this.region;
     return region == null || stripes.exist() ? null : region.passThrough();
+  }
+
+  /** A request has failed with ENOSPC. A file that is passed through could not move elsewhere. */
+  void refusedMemory() {
+    if (passed != null) {
+      policy.full();
+    }
   }
 
   boolean isPassed() {
@@ -357,7 +367,7 @@ final class OpenRegion {
     if (ended == null) {
       return null;
     }
-    if (!regions.hasRoom()) {
+    if (ended.metFullMemory()) {
       policy.full();
     }
     return ended.end();

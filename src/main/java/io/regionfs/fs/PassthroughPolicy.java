@@ -1,18 +1,29 @@
 package io.regionfs.fs;
 
 import io.regionfs.model.NodeId;
+import io.regionfs.posix.Descriptors;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Says whether this node may pass files through to the kernel now. For any thread. */
 final class PassthroughPolicy {
+  private static final Logger LOG = LoggerFactory.getLogger(PassthroughPolicy.class);
+
   /** For so long after this host's memory was full, no file is passed through for writing. */
   private static final long FULL_NANOS = TimeUnit.MINUTES.toNanos(5);
+
+  /** The node keeps a quarter of its descriptors, and at least this many, for sockets and logs. */
+  private static final long LEAST_KEPT_DESCRIPTORS = 256;
+
+  private static final long WARNING_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   private final NodeId self;
   private final boolean wanted;
   private volatile boolean usable;
   private volatile boolean wasFull;
   private volatile long fullAt;
+  private volatile long warnedAt = System.nanoTime() - WARNING_PAUSE_NANOS;
 
   /**
    * @param wanted whether the node's options allow it
@@ -49,5 +60,25 @@ final class PassthroughPolicy {
   boolean allows(NodeId home, boolean write, boolean hasRoomToGrow) {
     boolean full = !hasRoomToGrow || (wasFull && System.nanoTime() - fullAt < FULL_NANOS);
     return wanted && usable && home.equals(self) && !(write && full);
+  }
+
+  /**
+   * Whether the node can spare the descriptor that a file needs while it is passed through. A file
+   * that the node serves itself needs none.
+   */
+  boolean hasDescriptor() {
+    long limit = Descriptors.limit();
+    if (Descriptors.lowestFree() < limit - Math.max(LEAST_KEPT_DESCRIPTORS, limit / 4)) {
+      return true;
+    }
+    long now = System.nanoTime();
+    if (now - warnedAt >= WARNING_PAUSE_NANOS) {
+      warnedAt = now;
+      LOG.warn(
+          "Further files are opened without passthrough, which is slower: the node may have only {}"
+              + " descriptors. Raise its ulimit -n, or LimitNOFILE in a systemd unit",
+          limit);
+    }
+    return false;
   }
 }

@@ -19,6 +19,7 @@ final class BackingFiles {
   private static final int NAME_DIGITS = 16;
   private static final LibC C = LibC.INSTANCE;
 
+  private static final int EMFILE = 24;
   private static final int MADV_HUGEPAGE = 14;
   private static final int MADV_POPULATE_WRITE = 23;
 
@@ -276,12 +277,19 @@ final class BackingFiles {
     return result;
   }
 
-  private static FsException failure(String call, InodeId inode) {
+  /** The failure of this thread's last system call on the file of a region. */
+  static FsException failure(String call, InodeId inode) {
     int code = LibC.errno();
-    Errno errno = Errno.of(code);
     String detail = call + " of the memory of region " + inode + " failed with errno " + code;
-    // All other errors of tmpfs are not the caller's mistake.
-    return new FsException(
-        errno == Errno.ENOSPC || errno == Errno.ENOMEM ? errno : Errno.EIO, detail);
+    Errno errno = code == EMFILE ? Errno.ENFILE : Errno.of(code);
+    return switch (errno) {
+      case ENOSPC, ENOMEM, EFBIG -> new FsException(errno, detail);
+      // Not EMFILE, which would blame the limit of the program.
+      case ENFILE ->
+          new FsException(
+              errno, detail + ": the node has no descriptors left; raise its ulimit -n");
+      // All other errors of tmpfs are not the caller's mistake.
+      default -> new FsException(Errno.EIO, detail);
+    };
   }
 }

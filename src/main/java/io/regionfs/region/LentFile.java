@@ -31,6 +31,11 @@ final class LentFile implements BackingFile {
     return closed ? null : mode.readAt();
   }
 
+  @Override
+  public synchronized boolean metFullMemory() {
+    return !closed && mode.metFullMemory();
+  }
+
   /** Asks the file for its state only once. */
   @Override
   public synchronized @Nullable Instant end() {

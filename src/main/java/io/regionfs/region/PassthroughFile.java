@@ -1,5 +1,8 @@
 package io.regionfs.region;
 
+import static io.regionfs.region.BackingFiles.failure;
+
+import io.regionfs.data.Regions;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -30,6 +33,7 @@ final class PassthroughFile implements AutoCloseable {
   }
 
   private static final long SYS_PWRITEV2 = Architecture.choose(328, 287);
+  private static final long SYS_FSTATFS = Architecture.choose(138, 44);
   private static final long RWF_APPEND = 0x10;
 
   /**
@@ -48,6 +52,11 @@ final class PassthroughFile implements AutoCloseable {
   private static final int BLOCKS = 48;
   private static final int ATIME = 64;
   private static final int MTIME = 112;
+
+  /** Offsets in struct statfs, which is smaller than struct statx. */
+  private static final int ALL_BLOCKS = 16;
+
+  private static final int FREE_BLOCKS = 24;
   private static final int SECTOR_BYTES = 512;
   private static final long NANOS_PER_SECOND = 1_000_000_000L;
 
@@ -148,6 +157,15 @@ final class PassthroughFile implements AutoCloseable {
         Memory.getLong(scratch + BLOCKS) * SECTOR_BYTES,
         nanosAt(ATIME),
         nanosAt(MTIME));
+  }
+
+  /**
+   * Whether the tmpfs is nearly full. Unlike the budget, it knows what the kernel has allocated.
+   */
+  synchronized boolean isTmpfsFull() {
+    check("fstatfs", C.syscall(SYS_FSTATFS, fd, scratch, 0, 0, 0, 0));
+    long all = Memory.getLong(scratch + ALL_BLOCKS);
+    return all > 0 && !Regions.hasRoom(all, all - Memory.getLong(scratch + FREE_BLOCKS));
   }
 
   private long nanosAt(int field) {
@@ -272,15 +290,6 @@ final class PassthroughFile implements AutoCloseable {
       throw failure(call, inode);
     }
     return result;
-  }
-
-  private static FsException failure(String call, InodeId inode) {
-    int code = LibC.errno();
-    Errno errno = Errno.of(code);
-    String detail = call + " of the memory of region " + inode + " failed with errno " + code;
-    return new FsException(
-        errno == Errno.ENOSPC || errno == Errno.ENOMEM || errno == Errno.EFBIG ? errno : Errno.EIO,
-        detail);
   }
 
   @Override

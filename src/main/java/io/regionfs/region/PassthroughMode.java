@@ -39,6 +39,9 @@ final class PassthroughMode {
   /** The access time of the file when the slot was last updated. Guarded by this. */
   private long seenAtime;
 
+  /** Whether the tmpfs was full before a program freed memory of this file. */
+  private volatile boolean wasFull;
+
   private PassthroughMode(
       RegionSlot slot, RegionMemory memory, PassthroughFile file, InstantSource clock) {
     this.slot = slot;
@@ -165,6 +168,22 @@ final class PassthroughMode {
     return file.state().bytes();
   }
 
+  /** See {@link io.regionfs.data.BackingFile#metFullMemory}. */
+  boolean metFullMemory() {
+    boolean before = wasFull;
+    wasFull = false;
+    return before || file.isTmpfsFull();
+  }
+
+  /**
+   * A program that the kernel has refused memory may free what it wrote before it closes the file.
+   */
+  private void beforeFreeing() {
+    if (file.isTmpfsFull()) {
+      wasFull = true;
+    }
+  }
+
   /** To be called once, after all other methods. */
   void closeFile() {
     file.close();
@@ -287,6 +306,7 @@ final class PassthroughMode {
     long old = sync();
     if (size < old || (size == old && memory.extents().end() > Pages.up(size))) {
       memory.closeExposures(size, Long.MAX_VALUE);
+      beforeFreeing();
       slot.shrinkTo(size);
       file.cut(size);
       forget(Pages.up(size), Long.MAX_VALUE);
@@ -310,6 +330,7 @@ final class PassthroughMode {
     switch (mode) {
       case PUNCH_HOLE -> {
         memory.closeExposures(Pages.up(offset), Pages.down(end));
+        beforeFreeing();
         file.punch(offset, end);
         forget(Pages.up(offset), Pages.down(end));
       }

@@ -207,6 +207,21 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
     assertThat(memory.status().allocatedBytes()).isEqualTo(4096);
   }
 
+  /** Only a file that the node writes itself can move to a host with more memory. */
+  @Test
+  void afterAPassedFileWasRefusedMemoryTheNextOneIsWrittenByTheNode() {
+    one.passThroughUsable(true);
+    Files files = new Files(one);
+    try (OpenFile file = files.create("first").file()) {
+      assertThat(file.backing()).isNotNull();
+      assertThat(refusal(() -> file.allocate(FallocateMode.ALLOCATE, 0, 2 * BUDGET)))
+          .contains(Errno.ENOSPC);
+    }
+    try (OpenFile file = files.create("second").file()) {
+      assertThat(file.backing()).isNull();
+    }
+  }
+
   @Test
   void whoeverHasAFileOpenDecidesForAll() {
     Files files = new Files(one);
