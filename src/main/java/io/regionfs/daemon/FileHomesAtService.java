@@ -8,6 +8,7 @@ import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.FileGroups;
 import io.regionfs.region.FileHomes;
 import java.time.Instant;
 import java.util.Comparator;
@@ -39,6 +40,11 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
   @Override
   public Attributes touch(InodeId file) {
     return metadata.setAttributes(file, AttributeChange.of(Kill.NOTHING));
+  }
+
+  @Override
+  public FileGroups filesHere(long after) {
+    return metadata.filesAt(self(), after);
   }
 
   @Override

@@ -224,6 +224,7 @@ public final class Node implements ServingProcess {
                     options.flags().replicas()),
                 new NodeLease(joined::areLocksHeld, joined::lostLeases)));
     joined.start(() -> load(lent, fabric), new Duties(lent, fileSystem, quotas));
+    lent.keeper().inventory().take();
     MountDirectory.make(options.mountPoint());
     FuseMount mounted =
         lifetimes.add("mount", FuseMount.mount(options.mountPoint(), fileSystem, fuseOptions()));
@@ -515,6 +516,7 @@ public final class Node implements ServingProcess {
 
     @Override
     public void leaseLost() {
+      lent.keeper().inventory().takeSoon();
       fileSystem.reopenAll();
     }
 
@@ -561,7 +563,8 @@ public final class Node implements ServingProcess {
   /** What the user should know of now; empty: nothing. */
   private String trouble() {
     CopyKeeper copies = copyKeeper;
-    return Stream.of(remark, copies == null ? "" : copies.trouble())
+    boolean uncopied = copies != null && copies.uncopiedRegionCount() > 0;
+    return Stream.of(remark, uncopied ? "files have fewer copies than asked for" : "")
         .filter(text -> !text.isEmpty())
         .collect(Collectors.joining("; "));
   }

@@ -166,13 +166,27 @@ public final class RemoteRegions implements Regions {
     var unused = caller.untilAnswered(copy, call, homes.options().attempt());
   }
 
-  /** Which of these regions a host does not have, although it may be their home. */
-  public List<InodeId> missing(List<InodeId> inodes, NodeId home) {
-    InodeList list =
-        InodeList.newBuilder().addAllInodes(inodes.stream().map(InodeId::value).toList()).build();
-    HomeCall call = HomeCall.newBuilder().setFindMissing(list).build();
-    HomeReply reply = caller.untilAnswered(home, call, homes.options().attempt());
-    return reply.getMissing().getInodesList().stream().map(InodeId::new).toList();
+  /**
+   * Asks a host which of these regions it does not have, although it may be their home, and which
+   * of their copies at {@code self} it does not use.
+   */
+  public HomeReply findMissing(List<InodeId> inodes, NodeId home, NodeId self) {
+    HomeCall call =
+        HomeCall.newBuilder().setFindMissing(list(inodes)).setSender(self.value()).build();
+    return caller.untilAnswered(home, call, homes.options().attempt());
+  }
+
+  /** Tells a host that {@code self} has lost its bytes of these files. */
+  public void reportLost(List<InodeId> inodes, NodeId host, NodeId self) {
+    HomeCall call =
+        HomeCall.newBuilder().setReportLost(list(inodes)).setSender(self.value()).build();
+    var unused = caller.untilAnswered(host, call, homes.options().attempt());
+  }
+
+  private static InodeList list(List<InodeId> inodes) {
+    return InodeList.newBuilder()
+        .addAllInodes(inodes.stream().map(InodeId::value).toList())
+        .build();
   }
 
   @Override

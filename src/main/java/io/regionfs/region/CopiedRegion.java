@@ -114,6 +114,30 @@ final class CopiedRegion {
         && copies.stream().allMatch(Copy::isFilled);
   }
 
+  /** As {@link Copy#doubt}, if the host has a copy. */
+  void doubtCopyAt(NodeId host) {
+    for (Copy copy : copies) {
+      if (copy.host().equals(host)) {
+        copy.doubt();
+        hosts.incomplete(inode);
+      }
+    }
+  }
+
+  /** False only if a copy that the host has now will never count. Does not wait. */
+  boolean mayUseCopyAt(NodeId host) {
+    if (copies.stream().anyMatch(copy -> copy.host().equals(host)) || !order.tryLock()) {
+      return true;
+    }
+    try {
+      return !inherited.areAdopted()
+          || !told
+          || copies.stream().anyMatch(copy -> copy.host().equals(host));
+    } finally {
+      order.unlock();
+    }
+  }
+
   // ---- being the home
 
   /**

@@ -17,6 +17,7 @@ final class Copy {
   private volatile boolean counts;
   private volatile boolean filled;
   private volatile long copied;
+  private volatile boolean doubted;
 
   /**
    * @param number tells the copy from others of the same region at the same host
@@ -48,7 +49,19 @@ final class Copy {
    * only differ where a host was writing when it failed.
    */
   boolean isFilled() {
-    return filled;
+    return filled && !doubted;
+  }
+
+  /**
+   * Its host has ended, or says that it has lost the copy. The copy is not filled until the home
+   * has reached it again. Needs no order of changes.
+   */
+  void doubt() {
+    doubted = true;
+  }
+
+  boolean isDoubted() {
+    return doubted;
   }
 
   /** How far copying has come, in bytes. */
@@ -64,6 +77,7 @@ final class Copy {
   void complete(long bytes) {
     copied = bytes;
     filled = true;
+    doubted = false;
     counts = true;
   }
 

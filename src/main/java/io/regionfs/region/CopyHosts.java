@@ -6,6 +6,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.CopyAdopted;
+import io.regionfs.proto.HomeReply;
 import io.regionfs.threads.DaemonThreads;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -21,6 +22,7 @@ import java.util.function.Consumer;
 /** What the copies of all regions of this home share: the way to other hosts, and buffers. */
 final class CopyHosts implements AutoCloseable {
   static final int BUFFER_BYTES = 1 << 20;
+  static final int INODES_PER_CALL = 2_000;
   private static final int MOST_IDLE_BUFFERS = 4;
 
   private final RemoteRegions others;
@@ -30,6 +32,8 @@ final class CopyHosts implements AutoCloseable {
 
   /** Regions that may have fewer copies than they should. */
   private final Set<InodeId> incomplete = ConcurrentHashMap.newKeySet();
+
+  private final Set<NodeId> used = ConcurrentHashMap.newKeySet();
 
   private final Deque<TransferBuffer> idle = new ArrayDeque<>();
   private boolean closed;
@@ -48,6 +52,7 @@ final class CopyHosts implements AutoCloseable {
   Copy make(InodeId inode, NodeId host) {
     long number = newNumber();
     others.makeCopy(inode, host, number, homes.self());
+    used.add(host);
     return new Copy(host, number, others.openCopy(inode, host, number));
   }
 
@@ -62,6 +67,7 @@ final class CopyHosts implements AutoCloseable {
     CopyAdopted state = others.adoptCopy(inode, host, number, ask);
     Copy copy = new Copy(host, number, others.openCopy(inode, host, number));
     copy.inherit();
+    used.add(host);
     return new Adopted(copy, state);
   }
 
@@ -78,9 +84,24 @@ final class CopyHosts implements AutoCloseable {
     return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
   }
 
-  /** As {@link RemoteRegions#missing}. */
-  List<InodeId> missing(List<InodeId> inodes, NodeId home) {
-    return others.missing(inodes, home);
+  /** As {@link RemoteRegions#findMissing}. */
+  HomeReply findMissing(List<InodeId> inodes, NodeId home) {
+    return others.findMissing(inodes, home, homes.self());
+  }
+
+  /** Tells a host, if it is alive, that this one has lost its bytes of these files. */
+  void reportLost(List<InodeId> inodes, NodeId host) {
+    for (int from = 0; from < inodes.size() && homes.isAlive(host); from += INODES_PER_CALL) {
+      int to = Math.min(from + INODES_PER_CALL, inodes.size());
+      others.reportLost(inodes.subList(from, to), host, homes.self());
+    }
+  }
+
+  /** The hosts that have got copies of this home and have ended since the last call. */
+  List<NodeId> newlyEnded() {
+    List<NodeId> ended = used.stream().filter(host -> !homes.isAlive(host)).toList();
+    ended.forEach(used::remove);
+    return ended;
   }
 
   /** Ends a write lease. Returns whether each write under it has reached all copies. */

@@ -9,12 +9,15 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.threads.DaemonThreads;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,6 +42,8 @@ public final class CopyKeeper implements AutoCloseable {
   private final LentMemory memory;
   private final CopyHosts hosts;
   private final HomeSuccession succession;
+  private final Inventory inventory;
+  private final FanOut fanOut = new FanOut();
 
   /** The regions of this home that should have copies, and how many hosts should have the bytes. */
   private final Map<InodeId, Integer> wanted = new ConcurrentHashMap<>();
@@ -49,11 +54,15 @@ public final class CopyKeeper implements AutoCloseable {
   private final ScheduledExecutorService filler =
       Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("copy-fill"));
 
+  /** Asks homes. A silent home would keep the timer waiting, and a large region the filler. */
+  private final ScheduledExecutorService asker =
+      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("copy-ask"));
+
   @GuardedBy("this")
   private boolean started;
 
-  /** How many regions were left with fewer copies than they should have. */
-  private volatile int missing;
+  /** The regions that the last attempt has left with fewer copies than they should have. */
+  private final Set<InodeId> uncopied = ConcurrentHashMap.newKeySet();
 
   private long lease;
 
@@ -63,7 +72,8 @@ public final class CopyKeeper implements AutoCloseable {
   public CopyKeeper(LentMemory memory, RemoteRegions others, FileHomes homes) {
     this.memory = memory;
     this.hosts = new CopyHosts(others, homes);
-    this.succession = new HomeSuccession(memory, hosts);
+    this.succession = new HomeSuccession(memory, hosts, fanOut);
+    this.inventory = new Inventory(memory, this, hosts);
     memory.keepCopiesBy(this);
     if (!memory.heldCopies().all().isEmpty()) {
       start();
@@ -79,11 +89,17 @@ public final class CopyKeeper implements AutoCloseable {
           () -> logged(this::lookAfter), 0, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
       filler.scheduleWithFixedDelay(
           () -> logged(this::completeAll), PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+      asker.scheduleWithFixedDelay(
+          () -> logged(succession::askHomes), PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
     }
   }
 
   HomeSuccession succession() {
     return succession;
+  }
+
+  public Inventory inventory() {
+    return inventory;
   }
 
   static void logged(Runnable task) {
@@ -96,14 +112,12 @@ public final class CopyKeeper implements AutoCloseable {
     }
   }
 
-  /** A message for the user if files have fewer copies than they should; otherwise empty. */
-  public String trouble() {
-    int files = missing;
-    return files == 0
-        ? ""
-        : (files == 1 ? "a file has" : files + " files have")
-            + " fewer copies than asked for: no other host has room, or programs of this host use"
-            + " them";
+  /**
+   * For how many regions of this home the last attempt to complete their copies has failed: no
+   * other host has room, or programs of this host use them through the kernel.
+   */
+  public int uncopiedRegionCount() {
+    return uncopied.size();
   }
 
   // ---- regions of this home
@@ -149,12 +163,47 @@ public final class CopyKeeper implements AutoCloseable {
     start();
   }
 
-  private void completeAll() {
-    for (InodeId inode : List.copyOf(hosts.incomplete())) {
-      logged(() -> complete(inode));
+  /** On how many hosts this home keeps the bytes of a region. */
+  int wanted(InodeId inode) {
+    return wanted.getOrDefault(inode, 1);
+  }
+
+  /** Asks the service how many copies a region should have. The home may have missed a change. */
+  void learnWanted(InodeId inode) {
+    Attributes file = hosts.homes().attributes(inode);
+    if (!file.home().equals(hosts.homes().self())) {
+      return;
     }
-    missing = repairs().regions();
-    succession.replaceAllLost(); // not by the timer, which a silent home would keep waiting
+    if (file.copies().wanted() > 1) {
+      keepLater(inode, file.copies().wanted());
+    } else {
+      keep(inode, 1);
+    }
+  }
+
+  /** Large regions are copied one after the other, so that {@link Throttle} has its effect. */
+  private void completeAll() {
+    Map<Boolean, List<InodeId>> bySize =
+        hosts.incomplete().stream().collect(Collectors.partitioningBy(this::isSmall));
+    fanOut.forEach(bySize.getOrDefault(true, List.of()), this::completeOrNote);
+    bySize.getOrDefault(false, List.of()).forEach(this::completeOrNote);
+  }
+
+  private boolean isSmall(InodeId inode) {
+    LentRegion region = memory.findOrNull(inode);
+    return region == null || region.slot().size() <= SMALL_BYTES;
+  }
+
+  private void completeOrNote(InodeId inode) {
+    logged(() -> complete(inode));
+    CopiedRegion copied = copiesOf(inode);
+    long filled = copied == null ? 0 : copied.copies().stream().filter(Copy::isFilled).count();
+    if (hosts.incomplete().contains(inode) && filled < wanted(inode) - 1) {
+      uncopied.add(inode);
+    }
+    if (!hosts.incomplete().contains(inode)) { // also if another thread has just completed it
+      uncopied.remove(inode);
+    }
   }
 
   /** How many copies this host has of regions of other homes. */
@@ -167,7 +216,11 @@ public final class CopyKeeper implements AutoCloseable {
     int count = 0;
     for (InodeId inode : wanted.keySet()) {
       CopiedRegion copied = copiesOf(inode);
-      count += copied != null && copied.copies().stream().anyMatch(Copy::counts) ? 1 : 0;
+      count +=
+          copied != null
+                  && copied.copies().stream().anyMatch(copy -> copy.counts() && !copy.isDoubted())
+              ? 1
+              : 0;
     }
     return count;
   }
@@ -186,10 +239,14 @@ public final class CopyKeeper implements AutoCloseable {
       LentRegion region = memory.findOrNull(inode);
       CopiedRegion copied = region == null ? null : region.changes().copies();
       List<Copy> copies = copied == null ? List.of() : copied.copies();
-      int needed = wanted.getOrDefault(inode, 1) - 1;
+      int needed = wanted(inode) - 1;
       if (region != null && copies.stream().filter(Copy::isFilled).count() < needed) {
         long size = region.slot().size();
-        long done = copies.stream().mapToLong(one -> one.isFilled() ? size : one.copied()).sum();
+        long done =
+            copies.stream()
+                .filter(one -> !one.isDoubted())
+                .mapToLong(one -> one.isFilled() ? size : one.copied())
+                .sum();
         regions++;
         bytes += Math.max(0, needed * size - done);
       }
@@ -214,6 +271,7 @@ public final class CopyKeeper implements AutoCloseable {
       copied.want(number);
       if (copied.maker().complete()) {
         hosts.incomplete().remove(inode);
+        uncopied.remove(inode);
         if (!copied.isComplete() || !copied.isInUse()) { // a copy was lost since, or it has moved
           hosts.incomplete(inode);
         }
@@ -250,6 +308,7 @@ public final class CopyKeeper implements AutoCloseable {
 
   private void forget(InodeId inode) {
     wanted.remove(inode);
+    uncopied.remove(inode);
     hosts.incomplete().remove(inode);
   }
 
@@ -329,9 +388,35 @@ public final class CopyKeeper implements AutoCloseable {
       lease = now;
     }
     if (now >= 0) {
+      for (NodeId host : hosts.newlyEnded()) {
+        doubtCopies(host, wanted.keySet());
+      }
       succession.replaceEnded();
       checkSome();
     }
+  }
+
+  /** Another host says that it has lost its bytes of these files. */
+  void lostAt(NodeId host, List<InodeId> inodes) {
+    doubtCopies(host, inodes);
+    if (inodes.stream().anyMatch(memory.heldCopies()::has)) {
+      succession.askSoon();
+    }
+  }
+
+  private void doubtCopies(NodeId host, Collection<InodeId> inodes) {
+    for (InodeId inode : inodes) {
+      CopiedRegion copied = copiesOf(inode);
+      if (copied != null) {
+        copied.doubtCopyAt(host);
+      }
+    }
+  }
+
+  /** As {@link CopiedRegion#mayUseCopyAt}. */
+  boolean mayUseCopyAt(NodeId host, InodeId inode) {
+    CopiedRegion copied = copiesOf(inode);
+    return copied != null && copied.mayUseCopyAt(host);
   }
 
   private void checkHome(InodeId inode) {
@@ -343,7 +428,10 @@ public final class CopyKeeper implements AutoCloseable {
     }
   }
 
-  /** Looks at the copies of some regions, and in time at those of all. */
+  /**
+   * Looks at the copies of some regions, and in time at those of all. Hosts of version 0.2 do not
+   * report what they have lost.
+   */
   private void checkSome() {
     if (next.isEmpty()) {
       next = List.copyOf(wanted.keySet());
@@ -362,9 +450,13 @@ public final class CopyKeeper implements AutoCloseable {
   public void close() {
     timer.shutdownNow();
     filler.shutdownNow();
+    asker.shutdownNow();
+    inventory.close();
+    fanOut.close();
     try {
       if (!timer.awaitTermination(10, TimeUnit.SECONDS)
-          || !filler.awaitTermination(10, TimeUnit.SECONDS)) {
+          || !filler.awaitTermination(10, TimeUnit.SECONDS)
+          || !asker.awaitTermination(10, TimeUnit.SECONDS)) {
         LOG.warn("copies are still being made");
       }
     } catch (InterruptedException e) {

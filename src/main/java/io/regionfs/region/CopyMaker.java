@@ -54,7 +54,11 @@ final class CopyMaker {
   boolean complete() {
     while (copied.isInUse() && !copied.isComplete()) {
       Copy copy = isMoving() ? null : beginOrEnd();
-      if (copy == null || !fill(copy)) {
+      if (copy == null) {
+        return copied.isComplete();
+      }
+      boolean counted = copy.counts();
+      if (!fill(copy) && !counted) { // an old copy that turns out to be lost is replaced at once
         return copied.isComplete();
       }
     }
@@ -69,6 +73,7 @@ final class CopyMaker {
   private @Nullable Copy beginOrEnd() {
     return copied.inOrder(
         () -> {
+          giveUpEnded();
           endSurplus();
           Copy copy = unfilled();
           return copy == null && copied.copies().size() < copied.wanted() - 1 ? begin() : copy;
@@ -241,6 +246,16 @@ final class CopyMaker {
     }
   }
 
+  /** The caller holds the order of changes. */
+  private void giveUpEnded() {
+    List<Copy> gone =
+        copied.copies().stream().filter(copy -> !hosts.homes().isAlive(copy.host())).toList();
+    if (!gone.isEmpty()) {
+      copied.giveUp(gone);
+      copied.tell();
+    }
+  }
+
   /** Gives up copies at hosts that have ended or have lost them. */
   void check() {
     if (copied.writer().isWriting()) {
@@ -248,12 +263,7 @@ final class CopyMaker {
     }
     copied.inOrder(
         () -> {
-          List<Copy> gone =
-              copied.copies().stream().filter(copy -> !hosts.homes().isAlive(copy.host())).toList();
-          if (!gone.isEmpty()) {
-            copied.giveUp(gone);
-            copied.tell();
-          }
+          giveUpEnded();
           copied.atCopies(Region::finalStat); // also gives back memory that was ahead of writes
         });
   }

@@ -3,6 +3,7 @@ package io.regionfs.region;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.FileGroups;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
@@ -28,6 +29,11 @@ public interface FileHomes {
    * before, and has not been carried out yet, is refused.
    */
   Attributes touch(InodeId file);
+
+  /**
+   * A page of the files that are listed at this node, as {@link io.regionfs.proto.FilesAtQuery}.
+   */
+  FileGroups filesHere(long after);
 
   /** Whether a node's lease is valid. */
   boolean isAlive(NodeId node);

@@ -21,9 +21,11 @@ import io.regionfs.proto.Expose;
 import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Store;
 import io.regionfs.proto.TakeWriteLease;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -60,7 +62,8 @@ final class HomeCalls {
    */
   boolean isQuick(HomeCall call) {
     return switch (call.getCallCase()) {
-      case STAT, DESCRIBE -> true;
+      case STAT -> !call.getMaybeUnwritten();
+      case DESCRIBE -> true;
       case SET_TIMES -> call.getCopy() != 0 || !memory.hasCopies(new InodeId(call.getInode()));
       case ATTACH ->
           !memory.sharesSizesByDevice()
@@ -110,10 +113,16 @@ final class HomeCalls {
         return HomeReplies.checked(memory.checkAllowances(call.getCheckAllowances().getRepair()));
       }
       case FIND_MISSING -> {
-        return HomeReplies.missing(
-            call.getFindMissing().getInodesList().stream()
-                .filter(file -> memory.isMissing(new InodeId(file)))
-                .toList());
+        return findMissing(call);
+      }
+      case REPORT_LOST -> {
+        memory.keeper().lostAt(new NodeId(call.getSender()), inodes(call.getReportLost()));
+        return HomeReplies.DONE;
+      }
+      case STAT -> {
+        return call.getMaybeUnwritten() && memory.wasNeverWritten(inode)
+            ? HomeReplies.UNWRITTEN
+            : HomeReplies.stat(find(call), inode);
       }
       case READ_FILES -> {
         return files(call.getReadFiles().getInodesList());
@@ -175,6 +184,26 @@ final class HomeCalls {
     }
   }
 
+  private static List<InodeId> inodes(InodeList list) {
+    return list.getInodesList().stream().map(InodeId::new).toList();
+  }
+
+  private Reply findMissing(HomeCall call) {
+    List<Long> missing = new ArrayList<>();
+    List<Long> unusedCopies = new ArrayList<>();
+    NodeId sender = new NodeId(call.getSender());
+    for (InodeId inode : inodes(call.getFindMissing())) {
+      if (memory.isMissing(inode)) {
+        if (!(call.getMaybeUnwritten() && memory.wasNeverWritten(inode))) {
+          missing.add(inode.value());
+        }
+      } else if (!sender.equals(NodeId.NONE) && !memory.keeper().mayUseCopyAt(sender, inode)) {
+        unusedCopies.add(inode.value());
+      }
+    }
+    return HomeReplies.missing(missing, unusedCopies);
+  }
+
   private Reply adoptCopy(InodeId inode, long number, AdoptCopy ask) {
     OffsetChecks.checkSize(ask.getSize());
     NodeId home = new NodeId(ask.getHome());
@@ -228,7 +257,6 @@ final class HomeCalls {
       case CHANGE_WORD -> {
         return HomeReplies.oldWord(region.changes().changeWord(call.getChangeWord()));
       }
-      case STAT -> {}
       case SEEK -> {
         long offset = call.getSeek().getOffset();
         OffsetChecks.checkOffset(offset);

@@ -14,6 +14,7 @@ import io.regionfs.proto.Exposures;
 import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.InodeList;
+import io.regionfs.proto.Ping;
 import io.regionfs.proto.RegionReport;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SizeSwap;
@@ -28,6 +29,9 @@ import java.util.List;
 @CheckReturnValue
 final class HomeReplies {
   static final Reply DONE = Reply.getDefaultInstance();
+
+  static final Reply UNWRITTEN =
+      reply(HomeReply.newBuilder().setUnwritten(Ping.getDefaultInstance()));
 
   private HomeReplies() {}
 
@@ -116,8 +120,11 @@ final class HomeReplies {
                     .setDifferent(check.different())));
   }
 
-  static Reply missing(List<Long> inodes) {
-    return reply(HomeReply.newBuilder().setMissing(InodeList.newBuilder().addAllInodes(inodes)));
+  static Reply missing(List<Long> inodes, List<Long> unusedCopies) {
+    return reply(
+        HomeReply.newBuilder()
+            .setMissing(InodeList.newBuilder().addAllInodes(inodes))
+            .addAllUnusedCopies(unusedCopies));
   }
 
   static Reply remaining(List<InodeId> files) {

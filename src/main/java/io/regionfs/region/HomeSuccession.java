@@ -1,5 +1,6 @@
 package io.regionfs.region;
 
+import static io.regionfs.region.CopyHosts.INODES_PER_CALL;
 import static io.regionfs.region.CopyKeeper.logged;
 
 import io.regionfs.model.Attributes;
@@ -7,16 +8,20 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.HomeReply;
 import io.regionfs.region.HeldCopies.Held;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,15 +37,17 @@ final class HomeSuccession {
    */
   private static final long ASKED_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  private static final int ASKED_AT_A_TIME = 500;
+  private static final int LOCKS = 64;
 
   private final LentMemory memory;
   private final HeldCopies held;
   private final CopyHosts hosts;
   private final FileHomes homes;
 
-  /** Held while this host finds out whose a region is, and may become its home. */
-  private final Object replacing = new Object();
+  private final FanOut fanOut;
+
+  /** One is held while this host finds out whose a region is, and may become its home. */
+  private final Object[] locks = Stream.generate(Object::new).limit(LOCKS).toArray();
 
   /** Regions that their home is handing over. The thread of the move finds out how it went. */
   private final Set<InodeId> moving = ConcurrentHashMap.newKeySet();
@@ -48,28 +55,37 @@ final class HomeSuccession {
   /** Regions for whose home another host takes this one. */
   private final Set<InodeId> expected = ConcurrentHashMap.newKeySet();
 
-  /** Used only by the thread that calls {@link #replaceAllLost}. */
+  /** Used only by the thread that calls {@link #askHomes}. */
   private long asked = System.nanoTime();
 
-  HomeSuccession(LentMemory memory, CopyHosts hosts) {
+  private final AtomicBoolean urgent = new AtomicBoolean();
+
+  HomeSuccession(LentMemory memory, CopyHosts hosts, FanOut fanOut) {
+    this.fanOut = fanOut;
     this.memory = memory;
     this.held = memory.heldCopies();
     this.hosts = hosts;
     this.homes = hosts.homes();
   }
 
+  private Object lockOf(InodeId inode) {
+    return locks[Math.floorMod(inode.value(), LOCKS)];
+  }
+
   /** Replaces homes that have ended, and finds the homes that are not known. */
   void replaceEnded() {
     Map<NodeId, Boolean> alive = new HashMap<>();
+    List<Map.Entry<InodeId, Held>> homeless = new ArrayList<>();
     held.all()
         .forEach(
             (inode, copy) -> {
               if (copy.home().equals(NodeId.NONE)
                   || held.isReplacingHome(inode)
                   || !alive.computeIfAbsent(copy.home(), homes::isAlive)) {
-                logged(() -> replaceHome(inode, copy, false));
+                homeless.add(Map.entry(inode, copy));
               }
             });
+    fanOut.forEach(homeless, one -> replaceHome(one.getKey(), one.getValue(), false));
     for (InodeId inode : List.copyOf(expected)) {
       expected.remove(inode);
       logged(() -> checkExpected(inode));
@@ -91,12 +107,19 @@ final class HomeSuccession {
     }
   }
 
+  /** A home says that it has lost regions of which this host has copies. */
+  void askSoon() {
+    urgent.set(true);
+  }
+
   /**
-   * A host may have started again without the memory that it had, as after a loss of power, before
-   * this one could replace it as the home of all regions. Asks all homes, if it is time to.
+   * Asks the homes of all copies here, if it is time to. A home may have started again without its
+   * memory before this host could replace it. It may also have given up a copy while this host did
+   * not answer.
    */
-  void replaceAllLost() {
-    if (homes.lease() < 0 || System.nanoTime() - asked < ASKED_NANOS) {
+  void askHomes() {
+    if (homes.lease() < 0
+        || (!urgent.getAndSet(false) && System.nanoTime() - asked < ASKED_NANOS)) {
       return;
     }
     Map<InodeId, Held> seen = Map.copyOf(held.all());
@@ -106,10 +129,10 @@ final class HomeSuccession {
     byHome.remove(NodeId.NONE);
     byHome.forEach(
         (home, inodes) -> {
-          for (int from = 0; from < inodes.size() && homes.isAlive(home); from += ASKED_AT_A_TIME) {
+          for (int from = 0; from < inodes.size() && homes.isAlive(home); from += INODES_PER_CALL) {
             List<InodeId> some =
-                inodes.subList(from, Math.min(from + ASKED_AT_A_TIME, inodes.size()));
-            logged(() -> replaceLost(some, home, seen));
+                inodes.subList(from, Math.min(from + INODES_PER_CALL, inodes.size()));
+            logged(() -> ask(home, some, seen));
           }
         });
     asked = System.nanoTime();
@@ -119,15 +142,36 @@ final class HomeSuccession {
   void replaceLost(InodeId inode) {
     Held copy = held.all().get(inode);
     if (copy != null && !copy.home().equals(NodeId.NONE)) {
-      replaceLost(List.of(inode), copy.home(), Map.of(inode, copy));
+      ask(copy.home(), List.of(inode), Map.of(inode, copy));
     }
   }
 
-  private void replaceLost(List<InodeId> inodes, NodeId home, Map<InodeId, Held> seen) {
-    for (InodeId inode : hosts.missing(inodes, home)) {
-      Held copy = seen.get(inode);
-      if (copy != null) {
-        logged(() -> replaceHome(inode, copy, true));
+  /**
+   * @param seen the copies as they were before the question
+   */
+  private void ask(NodeId home, List<InodeId> inodes, Map<InodeId, Held> seen) {
+    HomeReply reply = hosts.findMissing(inodes, home);
+    fanOut.forEach(
+        among(seen, reply.getMissing().getInodesList()),
+        one -> replaceHome(one.getKey(), one.getValue(), true));
+    fanOut.forEach(
+        among(seen, reply.getUnusedCopiesList()),
+        one -> dropUnlisted(one.getKey(), one.getValue()));
+  }
+
+  private static List<Map.Entry<InodeId, Held>> among(Map<InodeId, Held> seen, List<Long> inodes) {
+    return inodes.stream()
+        .map(InodeId::new)
+        .filter(seen::containsKey)
+        .map(inode -> Map.entry(inode, Objects.requireNonNull(seen.get(inode))))
+        .toList();
+  }
+
+  /** Drops a copy that its home does not use, unless the service still lists it. */
+  private void dropUnlisted(InodeId inode, Held copy) {
+    synchronized (lockOf(inode)) {
+      if (copy.equals(held.all().get(inode)) && !held.isReplacingHome(inode)) {
+        findHome(inode, copy, homes::attributes, false);
       }
     }
   }
@@ -140,7 +184,7 @@ final class HomeSuccession {
    */
   boolean takeOver(InodeId inode, BooleanSupplier swap) {
     Held copy;
-    synchronized (replacing) {
+    synchronized (lockOf(inode)) {
       copy = held.all().get(inode);
       if (copy == null || !held.replacesHome(inode, copy) || !moving.add(inode)) {
         return false;
@@ -188,7 +232,7 @@ final class HomeSuccession {
    * @param lost the home is alive, and does not have the region
    */
   private void replaceHome(InodeId inode, Held copy, boolean lost) {
-    synchronized (replacing) {
+    synchronized (lockOf(inode)) {
       if (moving.contains(inode) || !copy.equals(held.all().get(inode))) {
         return;
       }

@@ -179,6 +179,7 @@ public final class LentMemory implements Regions {
       boolean isKnown = regions.containsKey(inode) || held.has(inode);
       if (isKnown || (!hasFile && slot.allocatedBytes() != 0)) {
         LOG.warn("Region {} has lost its memory", inode);
+        directory.coverNothing();
         slots.vacate(slot);
         continue;
       }
@@ -199,6 +200,7 @@ public final class LentMemory implements Regions {
     withFile.removeAll(held.all().keySet());
     for (InodeId orphan : withFile) {
       LOG.debug("removing the memory of region {}, which has no slot", orphan);
+      directory.coverNothing();
       host.files().delete(orphan);
     }
     if (!regions.isEmpty()) {
@@ -374,6 +376,22 @@ public final class LentMemory implements Regions {
     drop(inode, true);
   }
 
+  MemoryDirectory directory() {
+    return directory;
+  }
+
+  /** Whether this host has a region or a copy of the file. */
+  boolean hasBytesOf(InodeId inode) {
+    synchronized (held) {
+      return held.has(inode) || held.isReplacingHome(inode) || regions.containsKey(inode);
+    }
+  }
+
+  /** To be asked only for a file of this home. Its writer may have ended before it came here. */
+  boolean wasNeverWritten(InodeId inode) {
+    return findOrNull(inode) == null && directory.covers(inode) && !hasBytesOf(inode);
+  }
+
   HeldCopies heldCopies() {
     return held;
   }
@@ -496,6 +514,10 @@ public final class LentMemory implements Regions {
 
   private void drop(InodeId inode, boolean open) {
     held.drop(inode);
+    CopyKeeper keeper = copies;
+    if (keeper != null) {
+      keeper.inventory().forget(inode);
+    }
     LentRegion region = regions.get(inode);
     if (region != null) {
       remove(inode, region, true, () -> region.drop(slots, open));

@@ -1,8 +1,10 @@
 package io.regionfs.region;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.model.InodeId;
 import io.regionfs.posix.OwnTmpfs;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
@@ -22,11 +24,15 @@ import org.slf4j.LoggerFactory;
 /**
  * A directory of lent memory. One process at a time owns it, by a lock on a file in it. The bytes
  * of the regions are in the directory itself, or in a tmpfs that is mounted below it.
+ *
+ * <p>The lock file is empty, or holds an inode number (8 bytes). The directory <em>covers</em> the
+ * larger numbers: these files were created after it, and it has lost nothing since.
  */
 public final class MemoryDirectory implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MemoryDirectory.class);
   private static final String LOCK = "lock";
   static final String SLOTS = "slots";
+  private static final long NOTHING_COVERED = Long.MAX_VALUE;
 
   /** The slots while they are read from a copy on disk. */
   static final String UNFINISHED_SLOTS = "slots.new";
@@ -42,6 +48,8 @@ public final class MemoryDirectory implements AutoCloseable {
 
   private final Path path;
   private final FileChannel lockFile;
+
+  private volatile long coveredAfter = NOTHING_COVERED;
 
   private MemoryDirectory(Path path, FileChannel lockFile) {
     this.path = path;
@@ -61,12 +69,59 @@ public final class MemoryDirectory implements AutoCloseable {
     if (file == null) {
       throw new IOException("the memory directory " + path + " is in use by another node");
     }
-    return new MemoryDirectory(path, file);
+    MemoryDirectory directory = new MemoryDirectory(path, file);
+    try {
+      directory.readCover();
+    } catch (IOException e) {
+      directory.close();
+      throw e;
+    }
+    return directory;
+  }
+
+  private void readCover() throws IOException {
+    ByteBuffer number = ByteBuffer.allocate(Long.BYTES);
+    if (!Files.exists(path.resolve(SLOTS))) {
+      coverNothing();
+    } else if (lockFile.read(number, 0) == Long.BYTES) {
+      coveredAfter = number.getLong(0);
+    }
+  }
+
+  /** To be called before a loss of memory is cleaned up, which leaves no other trace of it. */
+  void coverNothing() throws IOException {
+    coveredAfter = NOTHING_COVERED;
+    lockFile.truncate(0);
+  }
+
+  /**
+   * Does nothing if the directory covers files already.
+   *
+   * @param last the largest inode number that the metadata service has given out
+   */
+  void coverInodesAfter(long last) {
+    if (coveredAfter == NOTHING_COVERED) {
+      coveredAfter = last;
+      try {
+        lockFile.write(ByteBuffer.allocate(Long.BYTES).putLong(0, last), 0);
+      } catch (IOException e) {
+        LOG.warn("Cannot write to {}: {}", path.resolve(LOCK), e.getMessage());
+      }
+    }
+  }
+
+  /** Whether a file of this home that has no region here has never had one. */
+  boolean covers(InodeId inode) {
+    return inode.value() > coveredAfter;
   }
 
   private static @Nullable FileChannel tryLock(Path path) throws IOException {
     FileChannel file =
-        FileChannel.open(path.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        FileChannel.open(
+            path.resolve(LOCK),
+            StandardOpenOption.CREATE,
+            StandardOpenOption.READ,
+            StandardOpenOption.WRITE);
     boolean locked = false;
     try {
       FileLock lock = file.tryLock();

@@ -14,6 +14,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.Stripes;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyReport;
+import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Ping;
@@ -140,6 +141,7 @@ final class MovingHomes implements AutoCloseable {
       handler = new HomeHandler(memory, remote, moves, leases);
       server = transport.serve(new InetSocketAddress(LOOPBACK, 0), handler);
       alive = true;
+      keeper.inventory().take();
     }
 
     void stop() {
@@ -206,6 +208,25 @@ final class MovingHomes implements AutoCloseable {
                   now == null ? ONE : now.home(),
                   now == null ? Instant.EPOCH : now.ctime().plusNanos(1),
                   now == null ? Copies.NONE : now.copies()));
+    }
+
+    @Override
+    public FileGroups filesHere(long after) {
+      long last = files.keySet().stream().mapToLong(InodeId::value).max().orElse(0);
+      FileGroups.Builder page = FileGroups.newBuilder().setLastInode(last);
+      for (Attributes file : files.values()) {
+        List<NodeId> copies = file.copies().hosts();
+        if (file.home().equals(self) || copies.contains(self)) {
+          page.addGroupsBuilder()
+              .addInodes(file.inode().value())
+              .getLayoutBuilder()
+              .setHome(file.home().value())
+              .addAllCopies(copies.stream().map(NodeId::value).toList())
+              .setReplicas(file.copies().wanted())
+              .setUnreported(true);
+        }
+      }
+      return page.build();
     }
 
     @Override
@@ -440,7 +461,7 @@ final class MovingHomes implements AutoCloseable {
             == file.copies().wanted() - 1;
   }
 
-  private HomeReply call(NodeId host, HomeCall call) throws Exception {
+  HomeReply call(NodeId host, HomeCall call) throws Exception {
     try (RpcClient client = transport.client(home(host).server.address())) {
       Request request = Request.newBuilder().setClientId(1).setHome(call).build();
       return client.call(request, Duration.ofMinutes(1)).getHome();
@@ -461,6 +482,35 @@ final class MovingHomes implements AutoCloseable {
     var unused = homeAfter(id, inode);
     home(id).lostLeases.incrementAndGet();
     home(id).alive = true;
+  }
+
+  CopyKeeper keeper(NodeId id) {
+    return home(id).keeper;
+  }
+
+  /** Whether the service takes a host for alive. The host itself goes on. */
+  void setAlive(NodeId id, boolean alive) {
+    home(id).alive = alive;
+  }
+
+  /** Something that a test does. */
+  interface Action {
+    void run() throws IOException;
+  }
+
+  /** A host gets no calls meanwhile, and keeps its process. */
+  void whileSilent(NodeId id, Action action) throws IOException {
+    Home home = home(id);
+    home.server.close();
+    action.run();
+    home.server = transport.serve(new InetSocketAddress(LOOPBACK, 0), home.handler);
+  }
+
+  /** Changes only what the service knows. */
+  void want(InodeId inode, int wanted) {
+    files.computeIfPresent(
+        inode,
+        (id, now) -> file(id, now.home(), now.ctime(), new Copies(wanted, now.copies().hosts())));
   }
 
   /** How many calls of a kind a home has had. */

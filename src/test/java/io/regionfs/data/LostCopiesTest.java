@@ -1,0 +1,131 @@
+package io.regionfs.data;
+
+import static io.regionfs.data.MovingHomes.ONE;
+import static io.regionfs.data.MovingHomes.TWO;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.FileGroup;
+import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.InodeList;
+import io.regionfs.proto.Ping;
+import io.regionfs.verbs.Atomics;
+import io.regionfs.verbs.DeviceUnderTest;
+import io.regionfs.verbs.soft.SeatedDevice;
+import java.io.IOException;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Hosts find out which bytes they have lost, and which they need not keep. */
+@Timeout(60)
+class LostCopiesTest {
+  private static final InodeId INODE = new InodeId(1);
+  private static final int FILES = 200;
+
+  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
+  private final MovingHomes homes = new MovingHomes(device);
+
+  LostCopiesTest() throws IOException {}
+
+  @AfterEach
+  void close() throws IOException {
+    homes.close();
+    device.close();
+  }
+
+  private static void await(BooleanSupplier condition) throws InterruptedException {
+    while (!condition.getAsBoolean()) {
+      Thread.sleep(5);
+    }
+  }
+
+  private List<InodeId> makeMany() {
+    List<InodeId> files = LongStream.rangeClosed(1, FILES).mapToObj(InodeId::new).toList();
+    files.forEach(file -> homes.make(file, 2));
+    return files;
+  }
+
+  private long lostAt(NodeId host) {
+    return homes.keeper(host).inventory().lost().stream().mapToLong(FileGroup::getCount).sum();
+  }
+
+  @Test
+  void theHomeKnowsOfAllLostCopiesWhenTheirHostHasStarted() throws Exception {
+    List<InodeId> files = makeMany();
+    homes.restartWithoutMemory(TWO);
+
+    int lacking = homes.keeper(ONE).repairs().regions();
+    int copied = homes.keeper(ONE).copiedRegionCount();
+    long lost = lostAt(TWO);
+    int there = homes.keeper(TWO).heldCopyCount();
+    assertThat(lacking + there).isGreaterThanOrEqualTo(FILES);
+    assertThat(lost + there).isGreaterThanOrEqualTo(FILES);
+    assertThat(copied).isLessThanOrEqualTo(there);
+
+    for (InodeId file : files) {
+      homes.assertCopiesAreEqual(file);
+    }
+    assertThat(lostAt(TWO)).isZero();
+  }
+
+  @Test
+  void allCopiesOfAHostThatHasEndedAreMissed() throws Exception {
+    makeMany();
+    homes.kill(TWO);
+    await(() -> homes.keeper(ONE).uncopiedRegionCount() == FILES);
+    assertThat(homes.keeper(ONE).repairs().regions()).isEqualTo(FILES);
+    assertThat(homes.keeper(ONE).copiedRegionCount()).isZero();
+  }
+
+  @Test
+  void aCopyThatWasGivenUpWhileItsHostWasAwayIsFreed() throws Exception {
+    homes.make(INODE, 2);
+    homes.setAlive(TWO, false);
+    homes.whileSilent(
+        TWO,
+        () -> {
+          homes.want(INODE, 1);
+          homes.regionsAt(ONE).keepCopies(INODE, ONE, 1);
+          homes.restart(ONE); // it forgets what it had to tell the other host
+        });
+    assertThat(homes.keeper(TWO).heldCopyCount()).isOne();
+    homes.setAlive(TWO, true);
+    await(() -> homes.keeper(TWO).heldCopyCount() == 0);
+  }
+
+  @Test
+  void aHomeLearnsOfCopiesThatWereAskedForWhileItWasAway() throws Exception {
+    homes.make(INODE, 1);
+    homes.want(INODE, 2);
+    homes.restart(ONE);
+    homes.assertCopiesAreEqual(INODE);
+  }
+
+  private boolean isUnwritten(InodeId file) throws Exception {
+    HomeCall.Builder call = HomeCall.newBuilder().setInode(file.value()).setMaybeUnwritten(true);
+    boolean unwritten =
+        homes.call(ONE, call.setStat(Ping.getDefaultInstance()).build()).hasUnwritten();
+    call.setFindMissing(InodeList.newBuilder().addInodes(file.value()));
+    assertThat(homes.call(ONE, call.build()).getMissing().getInodesCount())
+        .isEqualTo(unwritten ? 0 : 1);
+    assertThat(lostAt(ONE)).isEqualTo(unwritten ? 0 : 1);
+    return unwritten;
+  }
+
+  @Test
+  void aFileWithoutARegionIsEmptyOnlyIfItsHomeHasLostNothingSince() throws Exception {
+    var created = homes.attributes(INODE);
+    assertThat(created.atHome()).isTrue();
+    homes.restart(ONE);
+    assertThat(isUnwritten(INODE)).isTrue();
+    homes.restartWithoutMemory(ONE);
+    assertThat(isUnwritten(INODE)).isFalse();
+    homes.restart(ONE);
+    assertThat(isUnwritten(INODE)).as("the loss is remembered").isFalse();
+  }
+}
