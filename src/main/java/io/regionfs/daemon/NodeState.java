@@ -1,6 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.posix.ShellWords;
+import io.regionfs.proto.Origin;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -106,6 +107,18 @@ final class NodeState {
 
   long key() {
     return identity.key();
+  }
+
+  /**
+   * What lets the metadata service tell a restart of this node from a clone. To be called with the
+   * state directory locked.
+   */
+  Origin origin(Path memory) throws IOException {
+    return Origin.newBuilder()
+        .setLock(StateLock.mark(directory))
+        .setDirectory((Long) Files.getAttribute(directory, "unix:ino"))
+        .setHasMemory(LentFiles.count(memory) > 0)
+        .build();
   }
 
   /** Tells the user how to delete all files of this node. */

@@ -9,6 +9,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Map;
+import java.util.UUID;
 
 /**
  * Locks a state directory for one process. The kernel releases the lock when the process ends, so a
@@ -16,6 +18,7 @@ import java.nio.file.StandardOpenOption;
  */
 final class StateLock implements AutoCloseable {
   private static final String FILE = "lock";
+  private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
   private static final String PROCESS = "\\d*";
 
   private final FileChannel channel;
@@ -65,6 +68,21 @@ final class StateLock implements AutoCloseable {
     } catch (IOException e) {
       return false; // none, or one that is not text
     }
+  }
+
+  /**
+   * A number for the lock of this directory under the running kernel. If the holder finds the same
+   * number as an earlier process did, that process has ended.
+   */
+  static long mark(Path stateDirectory) throws IOException {
+    Map<String, Object> file = Files.readAttributes(stateDirectory.resolve(FILE), "unix:dev,ino");
+    String text = bootId() + " " + file.get("dev") + " " + file.get("ino");
+    return UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.US_ASCII))
+        .getMostSignificantBits();
+  }
+
+  private static String bootId() throws IOException {
+    return Files.isReadable(BOOT_ID) ? Files.readString(BOOT_ID) : UUID.randomUUID().toString();
   }
 
   private static boolean tryLock(FileChannel channel) throws IOException {

@@ -7,6 +7,7 @@ import io.regionfs.proto.OpenSession;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.proto.Sender;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcException.Outcome;
 import java.time.Duration;
@@ -36,6 +37,7 @@ final class LeaderCalls implements AutoCloseable {
   private volatile @Nullable ClientSession session;
 
   private volatile String clusterId = "";
+  private volatile Sender sender = Sender.getDefaultInstance();
   private volatile boolean closed;
 
   /** No call is repeated after this time (System.nanoTime); null: there is no limit. */
@@ -60,6 +62,11 @@ final class LeaderCalls implements AutoCloseable {
   /** Sets the id of the cluster. Replicas of another cluster refuse to open a session. */
   void cluster(String id) {
     clusterId = id;
+  }
+
+  /** Names this process in all further calls. */
+  void sender(Sender process) {
+    sender = process;
   }
 
   /**
@@ -91,6 +98,7 @@ final class LeaderCalls implements AutoCloseable {
     ClientSession open = session;
     return request
         .setVersion(MetadataProtocol.VERSION)
+        .setSender(sender)
         .setClientId(open == null ? 0 : open.id())
         .build();
   }
@@ -143,6 +151,7 @@ final class LeaderCalls implements AutoCloseable {
     try {
       request
           .setVersion(MetadataProtocol.VERSION)
+          .setSender(sender)
           .setClientId(open.id())
           .setSequence(sequence)
           .setAcknowledged(sequences.acknowledged());

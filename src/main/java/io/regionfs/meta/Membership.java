@@ -1,19 +1,23 @@
 package io.regionfs.meta;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.Release;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.JoinReply;
+import io.regionfs.proto.Origin;
 import io.regionfs.proto.QuotaNotice;
 import io.regionfs.proto.Renew;
 import io.regionfs.proto.RenewReply;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.proto.Sender;
 import io.regionfs.threads.DaemonThreads;
 import java.net.InetSocketAddress;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -25,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,6 +47,14 @@ public final class Membership implements AutoCloseable {
 
   private static final Duration LEAVE_DEADLINE = Duration.ofSeconds(2);
   private static final long CLOSE_SECONDS = 10;
+
+  /** Several leases, because each new leader grants a fresh one. */
+  private static final Duration ADMISSION_DEADLINE = Duration.ofMinutes(1);
+
+  private static final long ADMISSION_PAUSE_MILLIS = 100;
+
+  /** Tells this process from others with the same key. Never 0. */
+  private final long incarnation = new SecureRandom().nextLong() | 1;
 
   private final MetadataClient metadata;
   private final Identity identity;
@@ -65,6 +78,8 @@ public final class Membership implements AutoCloseable {
 
   private volatile boolean knowsQuotas;
 
+  private volatile boolean replaced;
+
   private final AtomicLong missedRenewals = new AtomicLong();
   private final AtomicLong lostLeases = new AtomicLong();
 
@@ -78,6 +93,7 @@ public final class Membership implements AutoCloseable {
    * @param readOnly whether it may not change anything, and lends no memory
    * @param program whether it is a program without a mount, which lends no memory. The service
    *     forgets it when it has ended
+   * @param origin where the process runs; null: no other process can have this key
    */
   public record Identity(
       String name,
@@ -85,7 +101,18 @@ public final class Membership implements AutoCloseable {
       InetSocketAddress rpc,
       InetSocketAddress data,
       boolean readOnly,
-      boolean program) {
+      boolean program,
+      @Nullable Origin origin) {
+    public Identity(
+        String name,
+        long key,
+        InetSocketAddress rpc,
+        InetSocketAddress data,
+        boolean readOnly,
+        boolean program) {
+      this(name, key, rpc, data, readOnly, program, null);
+    }
+
     public Identity(String name, long key, InetSocketAddress rpc, InetSocketAddress data) {
       this(name, key, rpc, data, false, false);
     }
@@ -94,7 +121,7 @@ public final class Membership implements AutoCloseable {
   /** What a node reports with every renewal. */
   public record Load(long capacityBytes, long usedBytes, long regions, String fabric) {}
 
-  /** Handles what the service reports to the node. One thread calls all methods. */
+  /** Handles what the service reports to the node. One thread calls all methods but the last. */
   public interface Listener {
     /**
      * These inodes are gone: free their memory, if this node has any. Later renewals name them
@@ -115,6 +142,14 @@ public final class Membership implements AutoCloseable {
      * @param limitBytes whether any quota limits the memory of files
      */
     default void quotas(long version, boolean limitBytes) {}
+
+    /**
+     * Another process has joined as this node, and the service refuses this one for good. Called by
+     * the thread that renews the lease, so it must not wait.
+     *
+     * @param reason for the user
+     */
+    default void replaced(String reason) {}
   }
 
   private Membership(MetadataClient metadata, Identity identity) {
@@ -125,7 +160,8 @@ public final class Membership implements AutoCloseable {
 
   /**
    * Joins the cluster. Waits for the service as every metadata call does. EEXIST if a living node
-   * has the same name.
+   * has the same name. If another process has the key and may be alive, waits until its lease has
+   * ended; EPERM if it stays, or if this one is a clone.
    */
   @MustBeClosed
   public static Membership join(MetadataClient metadata, Identity identity) {
@@ -137,7 +173,7 @@ public final class Membership implements AutoCloseable {
    *     forgotten it; 0: the service chooses by the key
    */
   private JoinReply join(int number) {
-    AddNode node =
+    AddNode.Builder node =
         AddNode.newBuilder()
             .setName(identity.name)
             .setKey(identity.key)
@@ -149,17 +185,49 @@ public final class Membership implements AutoCloseable {
             .setFollowsFiles(true)
             .setKnowsCopies(true)
             .setStaysForCopies(true)
-            .setVersion(Release.version())
-            .build();
-    Request.Builder request = Request.newBuilder();
-    request.getMembershipBuilder().setJoin(node);
+            .setIncarnation(incarnation)
+            .setVersion(Release.version());
+    if (identity.origin != null) {
+      node.setOrigin(identity.origin);
+    }
     metadata.cache().endLease();
     long sent = System.nanoTime();
-    JoinReply reply = metadata.calls().command(request).getJoined();
+    Reply answer = askToJoin(node, Duration.ZERO);
+    long refused = System.nanoTime();
+    if (isToldToWait(answer)) {
+      LOG.info("Waiting for the end of an earlier process of this node");
+    }
+    while (isToldToWait(answer) && System.nanoTime() - refused < ADMISSION_DEADLINE.toNanos()) {
+      pause();
+      sent = System.nanoTime();
+      answer = askToJoin(node, Duration.ofNanos(sent - refused));
+    }
+    JoinReply reply = LeaderCalls.checked(answer).getJoined();
     metadata.calls().cluster(reply.getClusterId());
+    metadata
+        .calls()
+        .sender(Sender.newBuilder().setNode(reply.getNode()).setIncarnation(incarnation).build());
     metadata.speakFor(new NodeId(reply.getNode()));
     metadata.cache().extend(reply.getTerm(), sent, cacheLeaseNanos(reply));
     return reply;
+  }
+
+  private Reply askToJoin(AddNode.Builder node, Duration waited) {
+    Request.Builder request = Request.newBuilder();
+    request.getMembershipBuilder().setJoin(node).setWaitedMillis((int) waited.toMillis());
+    return metadata.calls().commandAnswer(request);
+  }
+
+  private static boolean isToldToWait(Reply reply) {
+    return reply.getErrno() == Errno.EBUSY.code();
+  }
+
+  private static void pause() {
+    try {
+      Thread.sleep(ADMISSION_PAUSE_MILLIS);
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while joining the cluster", e);
+    }
   }
 
   private static long cacheLeaseNanos(JoinReply joined) {
@@ -199,7 +267,7 @@ public final class Membership implements AutoCloseable {
    */
   public boolean areLocksHeld() {
     long most = TimeUnit.MILLISECONDS.toNanos(joined.getLeaseMillis()) * 9 / 10;
-    return System.nanoTime() - renewedAt < most;
+    return !replaced && System.nanoTime() - renewedAt < most;
   }
 
   /** How often the lease had run out before it was renewed. */
@@ -220,10 +288,15 @@ public final class Membership implements AutoCloseable {
   }
 
   private void renewOrLog(Supplier<Load> load, Listener listener) {
+    if (replaced) {
+      return;
+    }
     try {
       renew(load, listener);
     } catch (FsException e) {
-      if (!renewals.isShutdown()) {
+      if (e.errno() == Errno.ENOTCONN && !renewals.isShutdown()) {
+        giveWay(String.valueOf(e.getMessage()), listener);
+      } else if (!renewals.isShutdown()) {
         missedRenewals.incrementAndGet();
         LOG.warn("The lease was not renewed, trying again: {}", e.getMessage());
       }
@@ -231,6 +304,14 @@ public final class Membership implements AutoCloseable {
       // An exception would end the timer, so the lease would run out.
       LOG.error("The lease was not renewed, trying again", e);
     }
+  }
+
+  private void giveWay(String reason, Listener listener) {
+    LOG.error("No longer a member: {}", reason);
+    replaced = true;
+    metadata.cache().endLease();
+    lostLeases.incrementAndGet();
+    listener.replaced(reason);
   }
 
   private void renew(Supplier<Load> supplier, Listener listener) {

@@ -69,7 +69,7 @@ final class LeaderState implements AutoCloseable {
     Leases leases = new Leases(options.lease(), clocks.lease());
     this.members =
         new NodeMembership(
-            options, term, replica, proposals, leases, caches, this::lookForUnsettled);
+            options, term, replica, proposals, leases, caches, nodes, this::lookForUnsettled);
     this.clients = new ClientLeases(options.sessionLease(), replica, proposals, clocks.lease());
   }
 

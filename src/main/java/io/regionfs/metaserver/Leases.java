@@ -26,7 +26,10 @@ final class Leases {
   @GuardedBy("this")
   private Instant lastSweep;
 
-  private record Lease(Instant end, Renew load) {}
+  /**
+   * @param renewed when the node itself asked for it last; null: not since this replica leads
+   */
+  private record Lease(Instant end, Renew load, @Nullable Instant renewed) {}
 
   /**
    * @param clock must not jump: a step forward would end every lease
@@ -44,7 +47,7 @@ final class Leases {
   synchronized void grant(int node) {
     Lease known = byNode.get(node);
     Renew load = known == null ? Renew.getDefaultInstance() : known.load;
-    byNode.put(node, new Lease(end(), load));
+    byNode.put(node, new Lease(end(), load, null));
   }
 
   private Instant end() {
@@ -53,7 +56,21 @@ final class Leases {
 
   /** False if the node has no lease. */
   synchronized boolean renew(Renew renew) {
-    return byNode.computeIfPresent(renew.getNode(), (node, old) -> new Lease(end(), renew)) != null;
+    return byNode.replace(renew.getNode(), new Lease(end(), renew, clock.instant())) != null;
+  }
+
+  /** The time since the node's lease was granted or renewed; null if it has none. */
+  synchronized @Nullable Duration age(int node) {
+    Lease lease = byNode.get(node);
+    return lease == null ? null : Duration.between(lease.end.minus(term), clock.instant());
+  }
+
+  /** The time since the node itself renewed its lease; null if it has none, or has not yet. */
+  synchronized @Nullable Duration sinceRenewal(int node) {
+    Lease lease = byNode.get(node);
+    return lease == null || lease.renewed == null
+        ? null
+        : Duration.between(lease.renewed, clock.instant());
   }
 
   synchronized void end(int node) {
@@ -80,7 +97,7 @@ final class Leases {
     boolean slept = Duration.between(lastSweep, now).compareTo(term.dividedBy(2)) > 0;
     lastSweep = now;
     if (slept) {
-      byNode.replaceAll((node, lease) -> new Lease(now.plus(term), lease.load));
+      byNode.replaceAll((node, lease) -> new Lease(now.plus(term), lease.load, lease.renewed));
       return List.of();
     }
     List<Integer> expired = new ArrayList<>();

@@ -7,14 +7,17 @@ import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.AddNode;
+import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.DaemonThreads;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -53,6 +56,25 @@ final class NodeCalls implements AutoCloseable {
     } catch (RpcException | FsException e) {
       LOG.debug("Node {} does not answer: {}", node, e.getMessage());
       return null;
+    }
+  }
+
+  /** Whether a node's host says that no process serves the node's port. Does not wait. */
+  CompletableFuture<Boolean> nobodyListens(AddNode node, Duration deadline) {
+    return CompletableFuture.supplyAsync(
+        () -> probe(node, deadline), task -> DaemonThreads.start(task, "metadata-probe"));
+  }
+
+  /** Uses a new connection: an old one to a host that has lost power would only be silent. */
+  private boolean probe(AddNode node, Duration deadline) {
+    try (RpcClient client = transport.client(Messages.address(node.getRpcAddress()))) {
+      client.call(Request.newBuilder().setPing(Ping.getDefaultInstance()).build(), deadline);
+      return false;
+    } catch (RpcException e) {
+      return e.nobodyListens();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
     }
   }
 

@@ -9,6 +9,7 @@ import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.ExpireNode;
+import io.regionfs.proto.Membership;
 import io.regionfs.proto.NodeInfo;
 import io.regionfs.proto.NodeList;
 import io.regionfs.proto.Operation;
@@ -20,6 +21,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.SpaceReport;
 import io.regionfs.rpc.RpcTransport;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -52,6 +54,7 @@ final class NodeMembership {
   private final Proposals proposals;
   private final Leases leases;
   private final CacheLeases caches;
+  private final NodeAdmission admission;
 
   /** Runs after a node has joined or left. */
   private final Runnable changed;
@@ -63,7 +66,9 @@ final class NodeMembership {
       Proposals proposals,
       Leases leases,
       CacheLeases caches,
+      @Nullable NodeCalls nodes,
       Runnable changed) {
+    this.admission = new NodeAdmission(replica, leases, options.cacheLease(), nodes);
     this.changed = changed;
     this.caches = caches;
     this.options = options;
@@ -89,7 +94,16 @@ final class NodeMembership {
    * Adds a node. The request's client id and sequence number make sure that a repeated join counts
    * once.
    */
-  CompletableFuture<Reply> join(Request request, AddNode identity) {
+  CompletableFuture<Reply> join(Request request) {
+    Membership call = request.getMembership();
+    Duration waited = Duration.ofMillis(call.getWaitedMillis());
+    return proposals
+        .barrier()
+        .thenCompose(
+            passed -> admission.admit(call.getJoin(), waited, admitted -> add(request, admitted)));
+  }
+
+  private CompletableFuture<Reply> add(Request request, AddNode identity) {
     Operation operation = Operation.newBuilder().setAddNode(identity).build();
     return proposals.propose(request, operation).thenApply(this::joined);
   }

@@ -34,6 +34,7 @@ final class RequestRouter {
   private final ServiceMetrics metrics;
   private final Instant started;
   private final ReadOnlyHosts readOnlyHosts;
+  private final ReplacedProcesses replaced;
   private final LongAdder commands = new LongAdder();
   private final LongAdder queries = new LongAdder();
 
@@ -53,6 +54,7 @@ final class RequestRouter {
     this.metrics = metrics;
     this.started = clock.instant();
     this.readOnlyHosts = new ReadOnlyHosts(replica);
+    this.replaced = new ReplacedProcesses(replica);
   }
 
   /**
@@ -70,6 +72,21 @@ final class RequestRouter {
     if (refusal != null) {
       return CompletableFuture.completedFuture(refusal);
     }
+    if (replaced.refusal(request) == null) {
+      return route(now, request);
+    }
+    // A deposed leader may not know yet that the sender has joined.
+    return Proposals.barrier(log)
+        .thenCompose(
+            passed -> {
+              Reply certain = replaced.refusal(request);
+              return certain == null
+                  ? route(now, request)
+                  : CompletableFuture.completedFuture(certain);
+            });
+  }
+
+  private CompletableFuture<Reply> route(LeaderState now, Request request) {
     now.heard(request);
     return switch (request.getCallCase()) {
       case PING -> CompletableFuture.completedFuture(FixedReplies.DONE);
@@ -119,7 +136,7 @@ final class RequestRouter {
   private CompletableFuture<Reply> membership(
       LeaderState now, Request request, Membership membership) {
     return switch (membership.getMembershipCase()) {
-      case JOIN -> now.members().join(request, membership.getJoin());
+      case JOIN -> now.members().join(request);
       // The barrier prevents a replica that was deposed before the call from renewing a lease.
       case RENEW ->
           Proposals.barrier(log).thenApply(passed -> now.members().renew(membership.getRenew()));

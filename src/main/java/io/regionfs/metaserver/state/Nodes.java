@@ -67,15 +67,21 @@ public final class Nodes {
     }
   }
 
-  /** Adds a new node, or one that has returned. EEXIST if another living node has the name. */
+  /**
+   * Adds a new node, or one that has returned. EEXIST if another living node has the name, EBUSY if
+   * another living process has the key, ENOTCONN if the process that returns has been replaced.
+   */
   Member add(AddNode identity, long now) {
     check(identity);
     if (!identity.getKnowsCopies() && inodes.hasStriped()) {
       throw new RefusedException(
           Errno.EOPNOTSUPP, "this host does not know striped files: upgrade RegionFS on it first");
     }
-    forget(now, identity.getKey());
     Member known = byKey.get(identity.getKey());
+    if (known != null) {
+      checkSuccession(known, identity);
+    }
+    forget(now, identity.getKey());
     Member namesake = living(identity.getName());
     if (namesake != null && namesake != known) {
       throw new RefusedException(
@@ -95,6 +101,47 @@ public final class Nodes {
     }
     int id = isForgotten(identity.getNode()) ? identity.getNode() : ++lastId;
     return put(new Member(id, identity));
+  }
+
+  /** Of two processes that the leader has admitted at the same time, only the first gets in. */
+  private static void checkSuccession(Member known, AddNode joining) {
+    long incarnation = known.identity.getIncarnation();
+    if (joining.getNode() != 0 && joining.getIncarnation() != incarnation) {
+      throw new RefusedException(Errno.ENOTCONN, replacedBy(known.identity));
+    }
+    boolean hasEnded =
+        !known.living || (joining.hasReplaces() && joining.getReplaces() == incarnation);
+    if (isNewProcess(joining, known.identity) && !hasEnded) {
+      throw new RefusedException(Errno.EBUSY, stillMember(known.identity));
+    }
+  }
+
+  /**
+   * Whether another process than the earlier one joins for the first time. Older nodes do not say.
+   */
+  public static boolean isNewProcess(AddNode joining, AddNode earlier) {
+    return joining.getNode() == 0
+        && joining.getIncarnation() != 0
+        && joining.getIncarnation() != earlier.getIncarnation();
+  }
+
+  /** Why a new process has to wait. */
+  public static String stillMember(AddNode earlier) {
+    return "host "
+        + earlier.getName()
+        + " at "
+        + earlier.getRpcAddress()
+        + " has the same identity and is still a member: try again when its lease has ended";
+  }
+
+  /** Why an earlier process is refused. */
+  public static String replacedBy(AddNode later) {
+    return "host "
+        + later.getName()
+        + " at "
+        + later.getRpcAddress()
+        + " has joined with this node's identity: if it is a clone, unmount it and give it an empty"
+        + " state directory; then mount here again";
   }
 
   private Member put(Member member) {
@@ -213,6 +260,10 @@ public final class Nodes {
 
   public @Nullable Member find(int id) {
     return byId.get(id);
+  }
+
+  public @Nullable Member withKey(long key) {
+    return byKey.get(key);
   }
 
   public Collection<Member> all() {

@@ -1,0 +1,153 @@
+package io.regionfs.metaserver;
+
+import io.regionfs.metaserver.state.FixedReplies;
+import io.regionfs.metaserver.state.Nodes;
+import io.regionfs.metaserver.state.Replica;
+import io.regionfs.model.Errno;
+import io.regionfs.proto.AddNode;
+import io.regionfs.proto.Origin;
+import io.regionfs.proto.Reply;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether a new process may have the key of a known node. That is right after a restart,
+ * and wrong if the state directory was cloned.
+ *
+ * <table>
+ *   <caption>The first row that applies decides</caption>
+ *   <tr><td>both processes lock the same file<td>admitted
+ *   <tr><td>the earlier process still renews its lease<td>refused
+ *   <tr><td>a copy of the directory without the memory, unless it has the same name and the earlier
+ *       address is vacant<td>refused
+ *   <tr><td>the earlier process has left, or its lease has ended<td>admitted
+ *   <tr><td>its address is vacant, and it has been silent for a cache lease<td>admitted
+ *   <tr><td>otherwise<td>EBUSY: the new process asks again
+ * </table>
+ *
+ * <p>An address is vacant if nobody listens there, or the new process does. Safe for use by many
+ * threads; never waits.
+ */
+final class NodeAdmission {
+  private static final Duration PROBE = Duration.ofSeconds(1);
+
+  /** Longer, because a late answer leads to a refusal here. */
+  private static final Duration PROBE_FOR_COPY = Duration.ofSeconds(4);
+
+  private final Replica replica;
+  private final Leases leases;
+  private final Duration cacheLease;
+  private final @Nullable NodeCalls nodes;
+
+  /**
+   * @param nodes null: nodes cannot be called
+   */
+  NodeAdmission(Replica replica, Leases leases, Duration cacheLease, @Nullable NodeCalls nodes) {
+    this.replica = replica;
+    this.leases = leases;
+    this.cacheLease = cacheLease;
+    this.nodes = nodes;
+  }
+
+  /** The process that had the key last. */
+  private record Holder(int node, AddNode identity, boolean living) {}
+
+  /**
+   * To be called after a barrier has passed.
+   *
+   * @param waited since this process was first told to ask again
+   * @param propose sends the command of a process that is admitted
+   */
+  CompletableFuture<Reply> admit(
+      AddNode joining, Duration waited, Function<AddNode, CompletableFuture<Reply>> propose) {
+    Holder holder = holder(joining.getKey());
+    if (holder == null || !Nodes.isNewProcess(joining, holder.identity)) {
+      return propose.apply(joining);
+    }
+    AddNode replacing = joining.toBuilder().setReplaces(holder.identity.getIncarnation()).build();
+    Origin origin = joining.getOrigin();
+    if (!joining.hasOrigin() || origin.getLock() == holder.identity.getOrigin().getLock()) {
+      return propose.apply(replacing);
+    }
+    if (hasRenewedWithin(holder, waited.minus(cacheLease.dividedBy(2)))) {
+      return refusal(Errno.EPERM, running(holder.identity));
+    }
+    boolean copy = isCopyWithoutMemory(origin, holder.identity);
+    if (!copy && !holder.living) {
+      return propose.apply(joining);
+    }
+    if (copy && !joining.getName().equals(holder.identity.getName())) {
+      return refusal(Errno.EPERM, copied(holder.identity));
+    }
+    return isVacant(holder, joining, copy ? PROBE_FOR_COPY : PROBE)
+        .thenCompose(
+            vacant -> {
+              if (copy && !vacant) {
+                return refusal(Errno.EPERM, copied(holder.identity));
+              }
+              if (!holder.living) {
+                return propose.apply(joining);
+              }
+              return vacant && isSilent(holder)
+                  ? propose.apply(replacing)
+                  : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity));
+            });
+  }
+
+  private @Nullable Holder holder(long key) {
+    return replica.<@Nullable Holder>read(
+        namespace -> {
+          Nodes.Member member = namespace.nodes().withKey(key);
+          return member == null
+              ? null
+              : new Holder(member.id(), member.identity(), member.isLiving());
+        });
+  }
+
+  private static boolean isCopyWithoutMemory(Origin origin, AddNode earlier) {
+    return earlier.hasOrigin()
+        && origin.getDirectory() != earlier.getOrigin().getDirectory()
+        && !origin.getHasMemory();
+  }
+
+  private boolean hasRenewedWithin(Holder holder, Duration time) {
+    Duration since = leases.sinceRenewal(holder.node);
+    return since != null && since.compareTo(time) < 0;
+  }
+
+  /** Whether its cache lease has ended. A process that could reach the service would have one. */
+  private boolean isSilent(Holder holder) {
+    Duration age = leases.age(holder.node);
+    return age != null && age.compareTo(cacheLease) >= 0;
+  }
+
+  private CompletableFuture<Boolean> isVacant(Holder holder, AddNode joining, Duration deadline) {
+    boolean taken = joining.getRpcAddress().equals(holder.identity.getRpcAddress());
+    return taken || nodes == null
+        ? CompletableFuture.completedFuture(taken)
+        : nodes.nobodyListens(holder.identity, deadline);
+  }
+
+  private static String running(AddNode holder) {
+    return "this state directory has the identity of "
+        + described(holder)
+        + ", which is running: give this host an empty state directory (--state-dir)";
+  }
+
+  private static String copied(AddNode holder) {
+    return "this state directory is a copy of that of "
+        + described(holder)
+        + ", and the memory of its files is not here: give this host an empty state directory"
+        + " (--state-dir), or, if that host is gone for good, remove it with 'regionfs host forget'";
+  }
+
+  private static String described(AddNode node) {
+    return "host " + node.getName() + " at " + node.getRpcAddress();
+  }
+
+  private static CompletableFuture<Reply> refusal(Errno errno, String detail) {
+    return CompletableFuture.completedFuture(FixedReplies.refusal(errno, detail));
+  }
+}
