@@ -1,6 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.daemon.CommandException;
+import io.regionfs.posix.LibC;
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
@@ -18,13 +19,17 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Starts a process that continues after the command has ended. It runs the same program with {@link
- * #OPTION}, in a session of its own.
+ * #OPTION}.
  *
  * <ul>
  *   <li>Its stdout is a pipe to the command. It writes one line there, to report that it is ready
  *       or has failed.
  *   <li>Its log is a file.
  *   <li>Its stderr is another file, for messages of the JVM itself.
+ *   <li>It stays in the command's process group until it is ready, and only then makes a session of
+ *       its own. While an automount is pending, autofs blocks every process that looks at the mount
+ *       point, except those in the automounter's group. Source: the kernel's
+ *       Documentation/filesystems/autofs.rst, "detecting the daemon".
  * </ul>
  */
 final class BackgroundProcess {
@@ -55,8 +60,11 @@ final class BackgroundProcess {
    * @throws CommandException with the message of the process, if it fails to start
    */
   static Started start(List<String> arguments, Path stateDirectory) {
-    List<String> command = new ArrayList<>(List.of("setsid", "--"));
-    command.addAll(thisProgram());
+    return start(thisProgram(), arguments, stateDirectory);
+  }
+
+  static Started start(List<String> program, List<String> arguments, Path stateDirectory) {
+    List<String> command = new ArrayList<>(program);
     command.add(arguments.get(0));
     command.add(OPTION);
     command.addAll(arguments.subList(1, arguments.size()));
@@ -138,6 +146,10 @@ final class BackgroundProcess {
 
   /** Reports that the background process is ready. It calls this once. */
   static void ready(String remark) {
+    if (LibC.INSTANCE.setsid() < 0) {
+      int errno = LibC.errno();
+      LOG.warn("No session of its own (errno {}): this process ends with its terminal", errno);
+    }
     say(READY + " " + oneLine(remark));
   }
 

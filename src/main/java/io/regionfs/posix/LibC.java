@@ -136,6 +136,8 @@ public interface LibC {
   /** 1 if the descriptor is a terminal. */
   int isatty(int fd);
 
+  int setsid();
+
   int getgid();
 
   /** Returns the address of a struct passwd; 0 if there is no such user. */
