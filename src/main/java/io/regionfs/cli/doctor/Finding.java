@@ -31,7 +31,10 @@ public record Finding(String check, Verdict verdict, String found, String advice
    * Makes a finding from an error message, which says what is wrong and, after a colon, what to do.
    */
   static Finding of(String check, Verdict verdict, Exception e) {
-    String message = String.valueOf(e.getMessage());
+    return of(check, verdict, String.valueOf(e.getMessage()));
+  }
+
+  static Finding of(String check, Verdict verdict, String message) {
     int colon = message.indexOf(": ");
     return colon < 0
         ? new Finding(check, verdict, message, "")

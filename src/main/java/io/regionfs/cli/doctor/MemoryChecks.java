@@ -1,6 +1,7 @@
 package io.regionfs.cli.doctor;
 
 import io.regionfs.daemon.Directories;
+import io.regionfs.daemon.LogoutCleanup;
 import io.regionfs.daemon.Sizes;
 import io.regionfs.posix.MemoryGroup;
 import java.io.IOException;
@@ -20,7 +21,14 @@ record MemoryChecks(ExaminedMachine machine) {
   private static final String HUGE_PAGES = "sys/kernel/mm/transparent_hugepage/shmem_enabled";
 
   List<Finding> examine() {
-    return List.of(sharedMemory(), limit(), hugePages(), state());
+    return List.of(sharedMemory(), logout(), limit(), hugePages(), state());
+  }
+
+  private Finding logout() {
+    String warning = new LogoutCleanup(machine.root(), machine.uid()).warning(Path.of("/dev/shm"));
+    return warning.isEmpty()
+        ? Finding.ok("logout", "this user's files in /dev/shm survive it")
+        : Finding.of("logout", Finding.Verdict.WARN, warning);
   }
 
   private Finding sharedMemory() {
