@@ -1,7 +1,7 @@
 package io.regionfs.auth;
 
+import io.regionfs.posix.TextFiles;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -124,7 +124,7 @@ public final class SecretFile {
     List<byte[]> secrets = new ArrayList<>();
     int readOnly = 0;
     int number = 0;
-    for (String line : decode(content).split("\r\n|\r|\n", -1)) {
+    for (String line : TextFiles.lines(content)) {
       number++;
       String word = line.strip();
       if (word.isEmpty() || word.startsWith("#")) {
@@ -158,15 +158,5 @@ public final class SecretFile {
           "the secret file " + file + " has secrets of two kinds: all must be read-only, or none");
     }
     return readOnly > 0 ? KnownSecrets.ofReadOnlyHost(secrets) : KnownSecrets.ofCluster(secrets);
-  }
-
-  /** PowerShell writes UTF-16 with a byte order mark, other programs UTF-8 with or without one. */
-  private static String decode(byte[] content) {
-    boolean wide =
-        content.length > 1
-            && ((content[0] == (byte) 0xff && content[1] == (byte) 0xfe)
-                || (content[0] == (byte) 0xfe && content[1] == (byte) 0xff));
-    String text = new String(content, wide ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8);
-    return text.startsWith("\ufeff") ? text.substring(1) : text;
   }
 }

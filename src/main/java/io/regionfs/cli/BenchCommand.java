@@ -3,7 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.Directories;
 import io.regionfs.daemon.Json;
-import io.regionfs.daemon.Sizes;
+import io.regionfs.model.UserInput;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -109,7 +109,7 @@ final class BenchCommand implements Callable<Integer> {
 
   private long bytes() {
     try {
-      return Sizes.parse(size);
+      return UserInput.size(size);
     } catch (IllegalArgumentException e) {
       throw wrong("--size: " + e.getMessage());
     }

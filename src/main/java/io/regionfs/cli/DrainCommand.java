@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import io.regionfs.daemon.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Objects;
@@ -38,7 +39,9 @@ final class DrainCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    HostDrain drain = new HostDrain(StatusCommand.chosen(directory), host);
+    RunningMounts.Entry node = StatusCommand.chosen(directory);
+    host = HostNames.of(host, node);
+    HostDrain drain = new HostDrain(node, host);
     PrintWriter out = Objects.requireNonNull(spec).commandLine().getOut();
     if (undo) {
       var unused = drain.takeNoFiles(false);

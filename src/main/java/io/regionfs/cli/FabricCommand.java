@@ -9,7 +9,7 @@ import io.regionfs.cli.FabricMeasurement.Target;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.Json;
-import io.regionfs.daemon.Sizes;
+import io.regionfs.model.UserInput;
 import io.regionfs.posix.LibC;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
@@ -127,7 +127,7 @@ final class FabricCommand implements Runnable {
     long bytes;
     try {
       peer = Target.parse(target);
-      bytes = Sizes.parse(size);
+      bytes = UserInput.size(size);
     } catch (IllegalArgumentException e) {
       throw wrong(e);
     }

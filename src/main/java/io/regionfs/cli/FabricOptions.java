@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.daemon.CommandException;
+import io.regionfs.model.UserInput;
 import io.regionfs.verbs.device.DeviceName;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricSelection;
@@ -10,6 +11,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetAddress;
 import java.nio.file.Path;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -48,6 +50,24 @@ final class FabricOptions {
   /** The file with the cluster's secret, which has been checked; null: there is none. */
   @Nullable Path secretFile() {
     return secret.file();
+  }
+
+  /**
+   * Reaches a cluster as one of its mounts does, where the command line says nothing else.
+   *
+   * @param mount the node's answer to the command "replicas"; older nodes do not tell
+   */
+  void adopt(Map<String, ?> mount) {
+    if (!(mount.get("fabric") instanceof String fabric)) {
+      return;
+    }
+    secret.adopt(
+        mount.get("secretFile") instanceof String file ? Path.of(file) : null,
+        Boolean.TRUE.equals(mount.get("encrypts")));
+    if (wish == FabricRequest.Wish.AUTO && device == null) {
+      wish = UserInput.choice(fabric, FabricRequest.Wish.values()).orElse(wish);
+      device = mount.get("rdmaDevice") instanceof String name ? name : null;
+    }
   }
 
   ClusterSecret secret() {

@@ -1,6 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.daemon.ControlClient;
+import io.regionfs.daemon.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Map;
@@ -52,17 +53,17 @@ final class HostCommand implements Runnable {
       })
   int forget(
       @Parameters(paramLabel = "NAME", description = "The host's name, as in 'host list'.")
-          String name,
+          String typed,
       @Parameters(
               paramLabel = "DIR",
               arity = "0..1",
               description = "Where RegionFS is mounted. Default: the only mount.")
           @Nullable Path directory) {
+    RunningMounts.Entry node = StatusCommand.chosen(directory);
+    String name = HostNames.of(typed, node);
     var unused =
         ControlClient.ask(
-            StatusCommand.chosen(directory),
-            Map.of("command", "host-forget", "name", name),
-            StatusCommand.DEADLINE);
+            node, Map.of("command", "host-forget", "name", name), StatusCommand.DEADLINE);
     if (spec != null) {
       PrintWriter out = spec.commandLine().getOut();
       out.println(name + " is forgotten");

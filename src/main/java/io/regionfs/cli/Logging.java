@@ -13,8 +13,8 @@ import ch.qos.logback.core.rolling.RollingFileAppender;
 import ch.qos.logback.core.rolling.SizeBasedTriggeringPolicy;
 import ch.qos.logback.core.spi.ContextAwareBase;
 import ch.qos.logback.core.util.FileSize;
+import io.regionfs.model.UserInput;
 import java.nio.file.Path;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,8 +88,7 @@ public final class Logging extends ContextAwareBase implements Configurator {
   private static Level level() {
     String wanted = System.getenv("REGIONFS_LOG");
     return Level.toLevel(
-        wanted == null ? System.getProperty(LEVEL, "WARN") : wanted.toUpperCase(Locale.ROOT),
-        Level.INFO);
+        wanted == null ? System.getProperty(LEVEL, "WARN") : UserInput.strip(wanted), Level.INFO);
   }
 
   private static OutputStreamAppender<ILoggingEvent> toStderr() {

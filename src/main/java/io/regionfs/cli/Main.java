@@ -4,12 +4,14 @@ import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.Directories;
 import io.regionfs.model.FsException;
 import io.regionfs.model.Release;
+import io.regionfs.model.UserInput;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.ShellWords;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -21,6 +23,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The program with its commands. It turns failures into messages and exit codes. */
@@ -106,7 +109,36 @@ public final class Main implements Runnable {
     if (Processes.isOutputTerminal()) {
       program.setOut(new EscapingWriter(program.getOut()));
     }
-    System.exit(program.execute(arguments));
+    System.exit(execute(program, arguments));
+  }
+
+  static int execute(CommandLine program, String... arguments) {
+    List<String> words = List.of(arguments);
+    if (takesArgumentFiles(program, words)) {
+      try {
+        words = ArgumentFile.expand(words);
+      } catch (IllegalArgumentException e) {
+        CommandLine command = program.getSubcommands().getOrDefault(arguments[0], program);
+        return wrongUsage(new ParameterException(command, String.valueOf(e.getMessage())));
+      }
+    }
+    return program.execute(words.toArray(String[]::new));
+  }
+
+  /** To all commands but those that start a process, {@code @types} is a path like any other. */
+  private static boolean takesArgumentFiles(CommandLine program, List<String> words) {
+    if (words.isEmpty() || words.contains(BackgroundProcess.OPTION)) {
+      return false;
+    }
+    return switch (words.get(0)) {
+      case "mount" -> true;
+      case "meta" ->
+          words.size() > 1
+              && !Objects.requireNonNull(program.getSubcommands().get("meta"))
+                  .getSubcommands()
+                  .containsKey(words.get(1));
+      default -> words.get(0).startsWith("@");
+    };
   }
 
   /**
@@ -135,10 +167,19 @@ public final class Main implements Runnable {
     commands.forEach(program::addSubcommand);
     addHelp(program);
     return program
+        .setExpandAtFiles(false)
+        .registerConverter(boolean.class, Main::truth)
+        .registerConverter(Boolean.class, Main::truth)
         .setCaseInsensitiveEnumValuesAllowed(true)
         .setUsageHelpAutoWidth(true)
         .setParameterExceptionHandler((e, arguments) -> wrongUsage(e))
         .setExecutionExceptionHandler((e, command, result) -> failed(e, command));
+  }
+
+  /** The value of a switch, as in {@code --encrypt=yes}. */
+  private static Boolean truth(String text) {
+    return UserInput.truth(text)
+        .orElseThrow(() -> new TypeConversionException("'" + text + "' is not yes or no"));
   }
 
   private static void addHelp(CommandLine parent) {
@@ -185,7 +226,8 @@ public final class Main implements Runnable {
             + (expected
                 ? oneLine(reason(e))
                 : "internal error: " + oneLine(e.toString()) + "; REGIONFS_DEBUG=1 shows more"));
-    if (System.getenv("REGIONFS_DEBUG") != null) {
+    String debug = System.getenv("REGIONFS_DEBUG");
+    if (debug != null && UserInput.truth(debug).orElse(true)) {
       StringWriter trace = new StringWriter();
       e.printStackTrace(new PrintWriter(trace));
       err.print(LogLayout.indented(trace.toString()));

@@ -8,8 +8,8 @@ import io.regionfs.daemon.MetaOptions;
 import io.regionfs.daemon.OpenPorts;
 import io.regionfs.daemon.Program;
 import io.regionfs.daemon.ReplicaAddresses;
-import io.regionfs.daemon.Sizes;
 import io.regionfs.daemon.WebPage;
+import io.regionfs.model.UserInput;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -167,17 +167,25 @@ final class MetaCommand implements Callable<Integer> {
               + ", process "
               + started.pid());
       if (!started.remark().isEmpty()) {
-        out.println(
-            "it "
-                + started.remark()
-                + ": see "
-                + Program.command("meta", "status", "--meta", Addresses.text(options.listen())));
+        out.println("it " + started.remark() + ": see " + statusCommand(options));
       }
       out.flush();
       warn(OpenPorts.warning(options.listen().getAddress(), fabric.secret()));
       warn(WebPage.warning(options.page()));
     }
     return Main.DONE;
+  }
+
+  private static String statusCommand(MetaOptions options) {
+    List<String> words =
+        new ArrayList<>(List.of("meta", "status", "--meta", Addresses.text(options.listen())));
+    if (options.secretFile() != null) {
+      words.addAll(List.of("--secret-file", options.secretFile().toString()));
+    }
+    if (options.fabric().encrypts()) {
+      words.add("--encrypt");
+    }
+    return Program.command(words.toArray());
   }
 
   private void warn(String warning) {
@@ -202,14 +210,14 @@ final class MetaCommand implements Callable<Integer> {
           number,
           peers.isEmpty()
               ? ReplicaAddresses.single(number, address)
-              : ReplicaAddresses.parse(peers),
+              : ReplicaAddresses.parse(peers, stateDirectory, this::warn),
           joins,
           address,
           stateDirectory.toAbsolutePath().normalize(),
           Duration.ofMillis(electionMillis),
           leaseReads,
           !withoutFsync,
-          Sizes.parse(minFree),
+          UserInput.size(minFree),
           metrics == null ? null : withPort(metrics),
           page == null ? null : withPort(page),
           fabric.request(),

@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.daemon.CommandException;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.UserInput;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -33,8 +34,9 @@ final class MetaReleaseCommand implements Callable<Integer> {
   }
 
   private int release(MetadataClient metadata) {
-    List<ClusterNode> nodes =
-        metadata.nodes().stream().filter(node -> node.name().equals(name)).toList();
+    List<ClusterNode> all = metadata.nodes();
+    name = UserInput.hostName(name, all.stream().map(ClusterNode::name).toList());
+    List<ClusterNode> nodes = all.stream().filter(node -> node.name().equals(name)).toList();
     if (nodes.isEmpty()) {
       throw new CommandException("no node has the name " + name + ": see 'regionfs status'");
     }

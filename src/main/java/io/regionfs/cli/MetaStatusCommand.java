@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import io.regionfs.auth.Refusal;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.Json;
 import io.regionfs.daemon.OpenPorts;
@@ -10,6 +11,7 @@ import io.regionfs.proto.ReplicaAddress;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -162,10 +164,20 @@ final class MetaStatusCommand implements Callable<Integer> {
     return answer.leads() ? "leader" : "follower";
   }
 
+  /** A replica that refuses the secret is not down. */
+  private static String whyUnknown(List<ReplicaCalls.Answer> answers) {
+    return Arrays.stream(Refusal.values())
+        .map(Refusal::toClient)
+        .filter(why -> answers.stream().anyMatch(answer -> answer.error().contains(why)))
+        .findFirst()
+        .map(why -> "(not known: the service refuses this command; " + why + ")")
+        .orElse("(not known: no replica answers)");
+  }
+
   private static void print(List<ReplicaCalls.Answer> answers, PrintWriter out) {
     String cluster = clusterId(answers);
     boolean answered = answers.stream().anyMatch(answer -> answer.reply() != null);
-    String without = answered ? "(not founded)" : "(not known: no replica answers)";
+    String without = answered ? "(not founded)" : whyUnknown(answers);
     StatusText.line(out, "cluster", cluster.isEmpty() ? without : cluster);
     StatusText.line(
         out,

@@ -8,7 +8,7 @@ import io.regionfs.daemon.MountDirectory;
 import io.regionfs.daemon.MountFlags;
 import io.regionfs.daemon.Node;
 import io.regionfs.daemon.NodeOptions;
-import io.regionfs.daemon.Sizes;
+import io.regionfs.model.UserInput;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.MountTable;
 import io.regionfs.verbs.disni.Pinning;
@@ -40,7 +40,7 @@ import picocli.CommandLine.Spec;
           + " whose node was killed is replaced.%n"
     },
     footer = {
-      "%nIt logs to regionfs.log in the state directory.",
+      "%n@FILE stands for the arguments in that file. It logs to regionfs.log in the state directory.",
       "%nExamples:",
       "  regionfs mount /mnt/region --listen 10.0.0.1           the first host",
       "  regionfs mount /mnt/region --meta 10.0.0.1:7470        the others",
@@ -252,19 +252,19 @@ final class MountCommand implements Callable<Integer> {
       if (flags.readOnlyHost()) {
         checkReadOnlyHost();
       }
-      List<InetSocketAddress> replicas = metadata.stream().map(Addresses::service).toList();
+      List<InetSocketAddress> replicas = Addresses.services(metadata, this::say);
       return new NodeOptions(
           mountPoint,
           replicas,
           listen == null ? null : Addresses.listen(listen),
-          memory == null ? 0 : Sizes.parse(memory),
+          memory == null ? 0 : UserInput.size(memory),
           memoryDirectory.toAbsolutePath().normalize(),
           hugePages,
           stateDirectory == null
               ? directories.state(mountPoint)
               : stateDirectory.toAbsolutePath().normalize(),
           keepOnDisk == null ? null : keepOnDisk.toAbsolutePath().normalize(),
-          name == null ? null : checkedName(name),
+          name == null ? null : checkedName(UserInput.strip(name)),
           fabric.request().with(pinning),
           fabric.secretFile(),
           metrics == null ? null : MetaCommand.withPort(metrics),

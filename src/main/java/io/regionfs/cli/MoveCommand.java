@@ -26,6 +26,8 @@ import picocli.CommandLine.Spec;
           + " file that programs of its own host have open stays where it is.%n"
     })
 final class MoveCommand implements Callable<Integer> {
+  private static final String EMPTIEST = "emptiest";
+
   @Spec private @Nullable CommandSpec spec;
 
   @Option(
@@ -44,12 +46,13 @@ final class MoveCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
-    String target = host.equals("emptiest") ? "" : host;
     long files = 0;
     long bytes = 0;
     long failed = 0;
     for (Path path : paths) {
       MountedPath found = MountedPath.of(path);
+      host = HostNames.of(host, found.node(), EMPTIEST);
+      String target = host.equals(EMPTIEST) ? "" : host;
       FileMover mover = new FileMover(found.node(), err);
       if (Files.isDirectory(found.path())) {
         TreeWalk.below(found, one -> move(mover, one, target, 0));
@@ -65,7 +68,7 @@ final class MoveCommand implements Callable<Integer> {
     PrintWriter out = spec.commandLine().getOut();
     out.println(
         summary(files, bytes)
-            + (target.isEmpty() ? " moved" : (files == 1 ? " is at " : " are at ") + host));
+            + (host.equals(EMPTIEST) ? " moved" : (files == 1 ? " is at " : " are at ") + host));
     out.flush();
     if (failed > 0) {
       throw new CommandException(failed + (failed == 1 ? " file" : " files") + " did not move");

@@ -3,7 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.ControlClient;
 import io.regionfs.daemon.RunningMounts;
-import io.regionfs.daemon.Sizes;
+import io.regionfs.model.UserInput;
 import io.regionfs.posix.Users;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -98,18 +98,18 @@ final class QuotaSetCommand implements Callable<Integer> {
   }
 
   private long count(String text) {
-    if (text.equals(NONE)) {
+    if (UserInput.is(text, NONE)) {
       return 0;
     }
-    if (!text.matches("0*[1-9][0-9]{0,17}")) {
+    if (!UserInput.strip(text).matches("0*[1-9][0-9]{0,17}")) {
       throw wrong("--files needs a number from 1, or 'none', not '" + text + "'");
     }
-    return Long.parseLong(text);
+    return Long.parseLong(UserInput.strip(text));
   }
 
   private long size(String text) {
     try {
-      return text.equals(NONE) ? 0 : Sizes.parse(text);
+      return UserInput.is(text, NONE) ? 0 : UserInput.size(text);
     } catch (IllegalArgumentException e) {
       throw wrong("--bytes: " + e.getMessage() + ", or 'none'");
     }

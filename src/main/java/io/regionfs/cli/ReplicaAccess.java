@@ -47,7 +47,7 @@ final class ReplicaAccess {
       split = ",",
       description =
           "One or more replicas of the metadata service; the others are learned from them. Default:"
-              + " those of the mount, if there is one.")
+              + " those of the mount, if there is one, with its secret.")
   private List<String> metadata = new ArrayList<>();
 
   @Mixin private final FabricOptions fabric = new FabricOptions();
@@ -102,10 +102,15 @@ final class ReplicaAccess {
     if (metadata.isEmpty()) {
       return ofMount(mount);
     }
-    return parsed(() -> metadata.stream().map(Addresses::service).toList());
+    return parsed(() -> Addresses.services(metadata, this::warn));
   }
 
-  private static List<InetSocketAddress> ofMount(@Nullable Path mount) {
+  private void warn(String text) {
+    CommandSpec command = Objects.requireNonNull(spec);
+    command.commandLine().getErr().println(command.qualifiedName() + ": " + text);
+  }
+
+  private List<InetSocketAddress> ofMount(@Nullable Path mount) {
     RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
     if (mount == null && running.all().stream().noneMatch(RunningMounts.Entry::isRunning)) {
       throw new CommandException("give --meta, or a mount: no RegionFS is mounted by this user");
@@ -113,6 +118,7 @@ final class ReplicaAccess {
     Map<String, @Nullable Object> reply =
         ControlClient.ask(
             StatusCommand.chosen(mount), Map.of("command", "replicas"), StatusCommand.DEADLINE);
+    fabric.adopt(reply);
     return reply.get("addresses") instanceof List<?> list
         ? list.stream().map(String::valueOf).map(Addresses::service).toList()
         : List.of();

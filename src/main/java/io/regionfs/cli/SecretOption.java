@@ -3,9 +3,10 @@ package io.regionfs.cli;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.SecretFile;
 import io.regionfs.daemon.CommandException;
+import io.regionfs.model.UserInput;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.Locale;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -33,6 +34,8 @@ final class SecretOption {
               + " Default: what $REGIONFS_ENCRYPT says (yes or no), or no.")
   private boolean encrypt;
 
+  private Map<String, String> environment = System.getenv();
+
   /** The file, which has been checked; null: there is no secret. */
   @Nullable Path file() {
     Path chosen = path();
@@ -52,7 +55,7 @@ final class SecretOption {
    * @throws IllegalArgumentException if they cannot be, for want of a secret
    */
   boolean encrypts() {
-    if (!encrypt && !isSet(ENCRYPT_VARIABLE, System.getenv(ENCRYPT_VARIABLE))) {
+    if (!encrypt && !UserInput.isOn("$" + ENCRYPT_VARIABLE, variable(ENCRYPT_VARIABLE))) {
       return false;
     }
     if (path() == null) {
@@ -63,22 +66,24 @@ final class SecretOption {
     return true;
   }
 
-  static boolean isSet(String variable, @Nullable String value) {
-    return switch (value == null ? "" : value.toLowerCase(Locale.ROOT)) {
-      case "yes", "true", "1" -> true;
-      case "", "no", "false", "0" -> false;
-      default ->
-          throw new IllegalArgumentException(
-              "$" + variable + " must be yes or no, not '" + value + "'");
-    };
+  /** Takes the secret and the encryption of a mount, unless --secret-file is given. */
+  void adopt(@Nullable Path file, boolean encrypted) {
+    if (given == null) {
+      given = file;
+      environment = Map.of();
+    }
+    encrypt |= encrypted;
+  }
+
+  private String variable(String name) {
+    return UserInput.strip(environment.getOrDefault(name, ""));
   }
 
   private @Nullable Path path() {
-    String variable = System.getenv(VARIABLE);
-    if (given == null && (variable == null || variable.isEmpty())) {
+    if (given == null && variable(VARIABLE).isEmpty()) {
       return null;
     }
-    Path chosen = given == null ? Path.of(variable) : given;
+    Path chosen = given == null ? Path.of(variable(VARIABLE)) : given;
     return chosen.toAbsolutePath().normalize();
   }
 

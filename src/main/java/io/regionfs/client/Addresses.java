@@ -1,6 +1,7 @@
 package io.regionfs.client;
 
 import io.regionfs.model.SocketName;
+import io.regionfs.model.UserInput;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.Inet4Address;
@@ -12,7 +13,10 @@ import java.net.SocketException;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
+import java.util.function.Consumer;
 
 /** Parses addresses of the command line. Of a host with both, the IPv4 address is taken. */
 public final class Addresses {
@@ -23,10 +27,42 @@ public final class Addresses {
 
   /** HOST[:PORT] of a service, by default port 7470; the host is resolved now. */
   public static InetSocketAddress service(String text) {
-    InetSocketAddress address = parse(text.strip());
+    InetSocketAddress address = parse(UserInput.strip(text));
     return address.getPort() != 0
         ? address
         : new InetSocketAddress(address.getAddress(), DEFAULT_PORT);
+  }
+
+  /**
+   * The replicas of a service. One whose name is not known is left out, as one that is down does no
+   * harm either: the name of a retired replica must not stop all mounts.
+   *
+   * @param warnings is told of each name that is left out
+   * @throws IllegalArgumentException if an entry is no address, or if no name is known
+   */
+  public static List<InetSocketAddress> services(List<String> texts, Consumer<String> warnings) {
+    List<InetSocketAddress> known = new ArrayList<>();
+    List<String> unknown = new ArrayList<>();
+    for (String text : texts) {
+      try {
+        known.add(service(text));
+      } catch (UnknownName e) {
+        unknown.add(String.valueOf(e.getMessage()));
+      }
+    }
+    if (known.isEmpty() && !unknown.isEmpty()) {
+      throw new IllegalArgumentException(String.join("; ", unknown));
+    }
+    unknown.forEach(
+        text -> warnings.accept(text + ": it is left out; correct it or remove it from the list"));
+    return known;
+  }
+
+  /** The name of a host does not resolve. */
+  public static final class UnknownName extends IllegalArgumentException {
+    private UnknownName(String host, UnknownHostException cause) {
+      super("'" + host + "' is no address, and no known host", cause);
+    }
   }
 
   /**
@@ -35,7 +71,7 @@ public final class Addresses {
    * @return the address; its port is 0 if none was given
    */
   public static InetSocketAddress listen(String text) {
-    InetSocketAddress address = parse(text.strip());
+    InetSocketAddress address = parse(UserInput.strip(text));
     if (address.getAddress().isAnyLocalAddress()) {
       throw new IllegalArgumentException(
           "listening at every address is not possible: give the one that the other hosts reach");
@@ -64,7 +100,7 @@ public final class Addresses {
       InetAddress[] all = InetAddress.getAllByName(host);
       return Arrays.stream(all).filter(Inet4Address.class::isInstance).findFirst().orElse(all[0]);
     } catch (UnknownHostException e) {
-      throw new IllegalArgumentException("'" + host + "' is no address, and no known host", e);
+      throw new UnknownName(host, e);
     }
   }
 

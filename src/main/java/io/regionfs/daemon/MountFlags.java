@@ -3,7 +3,7 @@ package io.regionfs.daemon;
 import io.regionfs.fs.Coherence;
 import io.regionfs.fs.Lifetime;
 import io.regionfs.fuse.transport.Transport;
-import io.regionfs.model.Copies;
+import io.regionfs.model.UserInput;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -116,21 +116,21 @@ public record MountFlags(
         // What write(2) has written is in the memory of the file's home in any case.
         dirsync = true;
       } else if (option.startsWith("squash=")) {
-        squash = Squash.parse(option.substring("squash=".length()));
+        squash = Squash.parse(MountWords.value(option));
       } else if (option.startsWith(REPLICAS)) {
-        replicas = replicas(option.substring(REPLICAS.length()));
+        replicas = UserInput.replicas(MountWords.value(option));
       } else if (option.equals("soft")) {
         soft = true;
       } else if (option.startsWith("timeout=")) {
-        timeout = seconds(option.substring("timeout=".length()));
+        timeout = seconds(MountWords.value(option));
       } else if (option.startsWith("transport=")) {
-        transport = Transport.parse(option.substring("transport=".length()));
+        transport = Transport.parse(MountWords.value(option));
       } else if (option.equals("passthrough") || option.equals("nopassthrough")) {
         passThrough = option.equals("passthrough");
       } else if (option.startsWith("coherent=")) {
-        coherence = Coherence.parse(option.substring("coherent=".length()));
+        coherence = Coherence.parse(MountWords.value(option));
       } else if (option.startsWith("lifetime=")) {
-        lifetime = Lifetime.parse(option.substring("lifetime=".length()));
+        lifetime = Lifetime.parse(MountWords.value(option));
       } else if (KERNEL.containsKey(option)) {
         kernel.remove(KERNEL.get(option));
         kernel.add(option);
@@ -166,23 +166,12 @@ public record MountFlags(
         List.copyOf(kernel));
   }
 
-  private static int replicas(String text) {
-    if (!text.matches("[1-" + Copies.MOST + "]")) {
-      throw new IllegalArgumentException("replicas '" + text + "' is not 1, 2 or 3");
-    }
-    return Integer.parseInt(text);
-  }
-
   private static Duration seconds(String text) {
-    try {
-      long seconds = Long.parseLong(text);
-      if (seconds >= 1 && seconds <= 1_000_000) {
-        return Duration.ofSeconds(seconds);
-      }
-    } catch (NumberFormatException e) {
-      throw new IllegalArgumentException("timeout '" + text + "' is not a number of seconds", e);
+    long seconds = UserInput.seconds("timeout", text);
+    if (seconds < 1 || seconds > 1_000_000) {
+      throw new IllegalArgumentException("timeout '" + text + "' is not between 1 and 1000000");
     }
-    throw new IllegalArgumentException("timeout '" + text + "' is not between 1 and 1000000");
+    return Duration.ofSeconds(seconds);
   }
 
   /** Whether to mount over a directory that is not empty, which hides its contents. */

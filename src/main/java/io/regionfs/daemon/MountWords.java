@@ -1,5 +1,6 @@
 package io.regionfs.daemon;
 
+import io.regionfs.model.UserInput;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -61,7 +62,7 @@ public final class MountWords {
   public static List<String> split(List<String> lists) {
     List<String> words = new ArrayList<>();
     for (String list : lists) {
-      COMMA.splitAsStream(list).map(String::strip).filter(s -> !s.isEmpty()).forEach(words::add);
+      COMMA.splitAsStream(list).map(UserInput::strip).filter(s -> !s.isEmpty()).forEach(words::add);
     }
     return words;
   }

@@ -3,11 +3,13 @@ package io.regionfs.daemon;
 import io.regionfs.client.Addresses;
 import io.regionfs.proto.ReplicaAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
@@ -46,6 +48,33 @@ public record ReplicaAddresses(TreeMap<Integer, InetSocketAddress> addresses) {
       }
     }
     return new ReplicaAddresses(addresses);
+  }
+
+  /**
+   * As {@link #parse}, for a replica that may have run before. A peer whose name is not known any
+   * more has the address that it had when the cluster was founded.
+   *
+   * @param warnings is told of each such peer
+   */
+  public static ReplicaAddresses parse(
+      Collection<String> entries, Path stateDirectory, Consumer<String> warnings) {
+    List<String> known = new ArrayList<>();
+    for (String text : entries) {
+      try {
+        var unused = entry(text);
+        known.add(text);
+      } catch (Addresses.UnknownName e) {
+        String number = id(text.substring(0, text.indexOf('=')).strip()) + "=";
+        String founder =
+            ReplicaIdentity.founders(stateDirectory).stream()
+                .filter(one -> one.startsWith(number))
+                .findFirst()
+                .orElseThrow(() -> e);
+        warnings.accept(e.getMessage() + ": " + founder + " is taken instead; correct --peers");
+        known.add(founder);
+      }
+    }
+    return parse(known);
   }
 
   /** {@code ID=HOST[:PORT]}. */

@@ -25,7 +25,7 @@ record ReplicaIdentity(int id, String address, long disk, String clusterId, List
   /** The subdirectory for the log. */
   static final String LOG = "log";
 
-  private static final String ADDRESS = "\\d+(\\.\\d+){3}:\\d+";
+  private static final String ADDRESS = "(\\d+(\\.\\d+){3}|\\[[0-9a-f:]+(%[^\\],]+)?]):\\d+";
   private static final String CURE =
       "restore it from a copy; if other replicas have the data, remove this one (regionfs meta"
           + " remove), and add one under a new number with an empty state directory";
@@ -72,6 +72,20 @@ record ReplicaIdentity(int id, String address, long disk, String clusterId, List
       LogDirectory.checkOwned(log);
     }
     return known;
+  }
+
+  /**
+   * The {@link #voters} of the replica in this directory; empty if there is none.
+   *
+   * @throws CommandException if the file is damaged
+   */
+  static List<String> founders(Path stateDirectory) {
+    try {
+      ReplicaIdentity known = read(stateDirectory.resolve(FILE));
+      return known == null ? List.of() : known.voters;
+    } catch (IOException e) {
+      throw new CommandException(Directories.explain(e), e);
+    }
   }
 
   private static @Nullable ReplicaIdentity read(Path file) throws IOException {

@@ -1,5 +1,6 @@
 package io.regionfs.daemon;
 
+import io.regionfs.model.UserInput;
 import java.util.Locale;
 
 /** Which users of a host have only the rights of the user nobody. */
@@ -16,11 +17,8 @@ enum Squash {
    * @throws IllegalArgumentException whose message lists the valid values
    */
   static Squash parse(String text) {
-    for (Squash value : values()) {
-      if (value.text().equals(text)) {
-        return value;
-      }
-    }
-    throw new IllegalArgumentException("squash is 'root' or 'none', not '" + text + "'");
+    return UserInput.choice(text, values())
+        .orElseThrow(
+            () -> new IllegalArgumentException("squash is 'root' or 'none', not '" + text + "'"));
   }
 }

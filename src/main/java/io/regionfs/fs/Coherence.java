@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import io.regionfs.model.UserInput;
 import java.util.Locale;
 
 /** When the pages that the kernel keeps for mappings are brought up to date. */
@@ -23,12 +24,10 @@ public enum Coherence {
    * @throws IllegalArgumentException whose message lists the valid values
    */
   public static Coherence parse(String text) {
-    for (Coherence value : values()) {
-      if (value.text().equals(text)) {
-        return value;
-      }
-    }
-    throw new IllegalArgumentException(
-        "coherent is 'open', 'notify' or 'none', not '" + text + "'");
+    return UserInput.choice(text, values())
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException(
+                    "coherent is 'open', 'notify' or 'none', not '" + text + "'"));
   }
 }

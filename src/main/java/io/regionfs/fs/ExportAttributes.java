@@ -10,7 +10,9 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.UserInput;
 import java.nio.charset.StandardCharsets;
+import java.util.Locale;
 
 /** The attributes {@code regionfs.lifetime} and {@code regionfs.exporter} of files. */
 final class ExportAttributes {
@@ -61,7 +63,8 @@ final class ExportAttributes {
     if (!requireFile(inode).home().equals(self)) {
       throw new FsException(Errno.EOPNOTSUPP, "only at its home: its processes export it");
     }
-    String text = new String(value, StandardCharsets.UTF_8);
+    String text =
+        UserInput.strip(new String(value, StandardCharsets.UTF_8)).toLowerCase(Locale.ROOT);
     if (text.equals(Lifetime.FILE.text())) {
       metadata.setExporter(inode, null);
       exporters.unwatch(inode);
@@ -81,7 +84,7 @@ final class ExportAttributes {
 
   private static int pid(String text) {
     try {
-      return Integer.parseInt(text);
+      return Integer.parseInt(UserInput.strip(text));
     } catch (NumberFormatException e) {
       throw new FsException(Errno.EINVAL, "'" + text + "' is no process id", e);
     }

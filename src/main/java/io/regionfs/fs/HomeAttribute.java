@@ -9,7 +9,9 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.UserInput;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -41,23 +43,28 @@ final class HomeAttribute {
 
   /** EPERM if the inode is neither file nor directory. EINVAL for a host that is not known. */
   void set(InodeId inode, byte[] value, int flags) {
-    String home = new String(value, StandardCharsets.UTF_8);
-    if (!home.equals(HomeChoice.HERE) && !home.equals(HomeChoice.EMPTIEST)) {
-      List<String> hosts = metadata.nodes().stream().map(ClusterNode::name).sorted().toList();
-      if (!hosts.contains(home)) {
-        throw AttributeRefusal.of(
-            Metadata.HOME,
-            Errno.EINVAL,
-            "'" + home + "' is none of here, emptiest, " + String.join(", ", hosts));
-      }
-    }
+    String home = parse(new String(value, StandardCharsets.UTF_8));
     Attributes attributes = metadata.attributes(inode);
     if (attributes.type() == FileType.FILE) {
       move(attributes, hostFor(home));
     } else {
       requireDirectory(inode);
-      metadata.setXattr(inode, NAME, value, flags);
+      metadata.setXattr(inode, NAME, home.getBytes(StandardCharsets.UTF_8), flags);
     }
+  }
+
+  /** A keyword, or a host's name as the cluster spells it. */
+  private String parse(String typed) {
+    List<String> known = new ArrayList<>(List.of(HomeChoice.HERE, HomeChoice.EMPTIEST));
+    if (!known.contains(UserInput.strip(typed))) {
+      metadata.nodes().stream().map(ClusterNode::name).sorted().forEach(known::add);
+    }
+    String home = UserInput.hostName(typed, known);
+    if (!known.contains(home)) {
+      throw AttributeRefusal.of(
+          Metadata.HOME, Errno.EINVAL, "'" + home + "' is none of " + String.join(", ", known));
+    }
+    return home;
   }
 
   private NodeId hostFor(String wish) {

@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import io.regionfs.model.UserInput;
 import java.util.Locale;
 
 /** How long a file lives. */
@@ -18,11 +19,9 @@ public enum Lifetime {
    * @throws IllegalArgumentException whose message lists the valid values
    */
   public static Lifetime parse(String text) {
-    for (Lifetime value : values()) {
-      if (value.text().equals(text)) {
-        return value;
-      }
-    }
-    throw new IllegalArgumentException("lifetime is 'file' or 'owner', not '" + text + "'");
+    return UserInput.choice(text, values())
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException("lifetime is 'file' or 'owner', not '" + text + "'"));
   }
 }

@@ -3,10 +3,10 @@ package io.regionfs.fs;
 import io.regionfs.data.Regions;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
-import io.regionfs.model.Copies;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.UserInput;
 import java.nio.charset.StandardCharsets;
 
 /**
@@ -31,18 +31,24 @@ final class ReplicasAttribute {
   /** EINVAL unless the value is 1, 2 or 3. */
   void set(InodeId inode, byte[] value, int flags) {
     Attributes attributes = requireFileOrDirectory(inode);
-    int wanted = value.length == 1 ? value[0] - '0' : 0;
-    if (wanted < 1 || wanted > Copies.MOST) {
-      throw AttributeRefusal.of(Metadata.REPLICAS, Errno.EINVAL, "it can be 1, 2 or 3");
-    }
+    int wanted = parse(value);
     if (wanted > 1 && attributes.type() == FileType.FILE && attributes.stripes().exist()) {
       throw AttributeRefusal.of(
           Metadata.REPLICAS,
           Errno.EINVAL,
           "a striped file cannot have copies: copy it into a directory with this attribute");
     }
-    metadata.setXattr(inode, NAME, value, flags);
+    metadata.setXattr(
+        inode, NAME, Integer.toString(wanted).getBytes(StandardCharsets.UTF_8), flags);
     tellHome(attributes, wanted);
+  }
+
+  private static int parse(byte[] value) {
+    try {
+      return UserInput.replicas(new String(value, StandardCharsets.UTF_8));
+    } catch (IllegalArgumentException e) {
+      throw AttributeRefusal.of(Metadata.REPLICAS, Errno.EINVAL, "it can be 1, 2 or 3");
+    }
   }
 
   void remove(InodeId inode) {

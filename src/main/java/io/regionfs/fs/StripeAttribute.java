@@ -39,12 +39,13 @@ final class StripeAttribute {
   /** EPERM if the inode is no directory. */
   void set(InodeId inode, byte[] value, int flags) {
     requireDirectory(inode);
+    String stored;
     try {
-      StripeWish unused = StripeWish.of(new String(value, StandardCharsets.UTF_8));
+      stored = StripeWish.stored(new String(value, StandardCharsets.UTF_8));
     } catch (FsException e) {
       throw AttributeRefusal.of(Metadata.STRIPE, e.errno(), e.detail());
     }
-    metadata.setXattr(inode, NAME, value, flags);
+    metadata.setXattr(inode, NAME, stored.getBytes(StandardCharsets.UTF_8), flags);
   }
 
   /** EPERM if the inode is no directory. */

@@ -2,6 +2,7 @@ package io.regionfs.fs;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.UserInput;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -12,7 +13,11 @@ import java.util.regex.Pattern;
  * @param bytes the length of a stripe
  */
 record StripeWish(int hosts, long bytes) {
+  private static final Pattern TYPED = Pattern.compile("(\\d{1,3})\\h*[xX×](.+)");
+
+  /** What a directory stores. Every version reads it. */
   private static final Pattern FORM = Pattern.compile("(\\d{1,3})(?:x(\\d{1,4})([KMG]))?");
+
   private static final int MOST_HOSTS = 100;
   private static final long LEAST_BYTES = 64 << 10;
   private static final long MOST_BYTES = 1 << 30;
@@ -26,7 +31,30 @@ record StripeWish(int hosts, long bytes) {
   /** The same with two hosts. Longer stripes are faster. */
   private static final long USUAL_BYTES_OF_TWO = 512 << 10;
 
-  /** EINVAL for another text. */
+  /**
+   * The value that a directory stores for what a user has typed, whose length may be any size.
+   * EINVAL if it is no possible wish.
+   */
+  static String stored(String typed) {
+    String text = UserInput.strip(typed);
+    Matcher parts = TYPED.matcher(text);
+    if (!FORM.matcher(text).matches() && parts.matches()) {
+      try {
+        text = parts.group(1) + "x" + withUnit(UserInput.size(parts.group(2)));
+      } catch (IllegalArgumentException e) {
+        throw refusal(text);
+      }
+    }
+    StripeWish unused = of(text);
+    return text;
+  }
+
+  private static String withUnit(long bytes) {
+    int power = Math.min(Long.numberOfTrailingZeros(bytes) / 10, 3);
+    return (bytes >> (10 * power)) + (power == 0 ? "" : "KMG".substring(power - 1, power));
+  }
+
+  /** Reads a stored value. EINVAL for another text. */
   static StripeWish of(String text) {
     Matcher parts = FORM.matcher(text);
     if (parts.matches()) {
@@ -46,8 +74,15 @@ record StripeWish(int hosts, long bytes) {
         return new StripeWish(hosts, bytes);
       }
     }
-    throw new FsException(
+    throw refusal(text);
+  }
+
+  private static FsException refusal(String text) {
+    return new FsException(
         Errno.EINVAL,
-        "'" + text + "' is not a number of hosts from 2 to 100, and a length: 4, or 4x1M");
+        "'"
+            + text
+            + "' is not a number of hosts from 2 to 100, and a length: 4, or 4x1M."
+            + " The length is a multiple of 64K, from 10M on of 1M, and at most 1G");
   }
 }

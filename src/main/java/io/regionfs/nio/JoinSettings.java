@@ -2,18 +2,22 @@ package io.regionfs.nio;
 
 import io.regionfs.client.Addresses;
 import io.regionfs.client.ClientOptions;
+import io.regionfs.model.UserInput;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Reads the settings that a program passes to {@code FileSystems.newFileSystem}. */
 final class JoinSettings {
+  private static final Logger LOG = LoggerFactory.getLogger(JoinSettings.class);
   private static final String SECRET_FILE = "secretFile";
   private static final String ENCRYPT = "encrypt";
   private static final String READ_ONLY = "readOnly";
@@ -53,7 +57,7 @@ final class JoinSettings {
           ENCRYPT + " needs the cluster's secret: set " + SECRET_FILE + " too");
     }
     return new ClientOptions(
-        address.services().stream().map(Addresses::service).toList(),
+        Addresses.services(address.services(), LOG::warn),
         text(NAME, null),
         secret == null ? null : Path.of(secret),
         FabricRequest.auto().encrypted(encrypts),
@@ -67,20 +71,13 @@ final class JoinSettings {
   private @Nullable String text(String name, @Nullable String variable) {
     Object value = given.get(name);
     String text = value != null || variable == null ? null : environment.get(variable);
-    String chosen = value == null ? text : value.toString().strip();
-    return chosen == null || chosen.isEmpty() ? null : chosen;
+    String chosen = UserInput.strip(Objects.toString(value == null ? text : value, ""));
+    return chosen.isEmpty() ? null : chosen;
   }
 
   private boolean isSet(String name, @Nullable String variable) {
     String text = text(name, variable);
-    if (text == null) {
-      return false;
-    }
-    return switch (text.toLowerCase(Locale.ROOT)) {
-      case "true", "yes", "1" -> true;
-      case "false", "no", "0" -> false;
-      default -> throw new IllegalArgumentException(name + " is '" + text + "', not true or false");
-    };
+    return text != null && UserInput.isOn(name, text);
   }
 
   private Duration timeout() {
@@ -88,11 +85,6 @@ final class JoinSettings {
       return duration;
     }
     String text = text(TIMEOUT, null);
-    try {
-      return text == null ? USUAL_TIMEOUT : Duration.ofSeconds(Long.parseLong(text));
-    } catch (NumberFormatException e) {
-      throw new IllegalArgumentException(
-          TIMEOUT + " is '" + text + "', not a number of seconds", e);
-    }
+    return text == null ? USUAL_TIMEOUT : Duration.ofSeconds(UserInput.seconds(TIMEOUT, text));
   }
 }

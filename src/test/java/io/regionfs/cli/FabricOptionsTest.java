@@ -9,8 +9,12 @@ import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricRequest.Wish;
 import io.regionfs.verbs.disni.Pinning;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -21,6 +25,8 @@ class FabricOptionsTest {
   private static final class One {
     @Mixin private final FabricOptions fabric = new FabricOptions();
   }
+
+  @TempDir private Path directory = Path.of("");
 
   private static FabricRequest parsed(String... words) {
     One one = new One();
@@ -62,12 +68,20 @@ class FabricOptionsTest {
   }
 
   @Test
-  void theVariableForEncryptionSaysYesOrNo() {
-    assertThat(SecretOption.isSet("V", "Yes")).isTrue();
-    assertThat(SecretOption.isSet("V", "no")).isFalse();
-    assertThat(SecretOption.isSet("V", null)).isFalse();
-    assertThatThrownBy(() -> SecretOption.isSet("V", "on a Monday"))
-        .hasMessageContaining("$V must be yes or no");
+  void aMountIsAskedWithItsSecretUnlessAnotherIsGiven() throws IOException {
+    Path ofMount = Secrets.file();
+    Map<String, ?> mount =
+        Map.of("fabric", "SOFT", "secretFile", ofMount.toString(), "encrypts", true);
+    FabricOptions plain = new FabricOptions();
+    plain.adopt(mount);
+    assertThat(plain.secretFile()).isEqualTo(ofMount);
+    assertThat(plain.request()).isEqualTo(FabricRequest.soft().encrypted(true));
+
+    Path other = Files.copy(ofMount, directory.resolve("s"), StandardCopyOption.COPY_ATTRIBUTES);
+    One one = new One();
+    new CommandLine(one).setCaseInsensitiveEnumValuesAllowed(true).parseArgs("--secret-file", other.toString());
+    one.fabric.adopt(mount);
+    assertThat(one.fabric.secretFile()).isEqualTo(other);
   }
 
   @Test

@@ -6,6 +6,7 @@ import io.regionfs.daemon.Json;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -22,7 +23,7 @@ class MainTest {
     CommandLine line = Main.commandLine();
     line.setOut(new PrintWriter(out, true));
     line.setErr(new PrintWriter(err, true));
-    return line.execute(arguments);
+    return Main.execute(line, arguments);
   }
 
   @Test
@@ -115,5 +116,25 @@ class MainTest {
     assertThat(run("doctor", "--rdma-device", "nothing")).isEqualTo(1);
     assertThat(out.toString()).contains("fail  fabric", "no RDMA device");
     assertThat(run("doctor", "--listen", "0.0.0.0")).isEqualTo(2);
+  }
+
+  @Test
+  void onlyMountAndMetaReadFilesOfArguments() throws IOException {
+    Path file = Files.writeString(directory.resolve("note"), "--help");
+    assertThat(run("mount", "@" + file)).isZero();
+    assertThat(run("meta", "@" + file)).isZero();
+    assertThat(run("region", "@" + file)).isEqualTo(1);
+    assertThat(err.toString()).contains("@" + file);
+    assertThat(run("meta", "status", "@" + file)).isEqualTo(1);
+    assertThat(run("mount", "@" + file + ".conf")).isEqualTo(2);
+    assertThat(err.toString()).contains("cannot read the arguments in " + file + ".conf");
+  }
+
+  @Test
+  void aSwitchTakesTheSameWordsAsAVariable() {
+    assertThat(run("mount", directory.toString(), "-o", "read-only-host=Yes")).isEqualTo(2);
+    assertThat(err.toString()).contains("a read-only host has no files of its own");
+    assertThat(run("mount", directory.toString(), "--encrypt=maybe")).isEqualTo(2);
+    assertThat(err.toString()).contains("'maybe' is not yes or no");
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -58,5 +59,18 @@ class AddressesTest {
   @Test
   void findsItsAddressOnTheWayToAPeer() throws Exception {
     assertThat(Addresses.towards(Addresses.service("127.0.0.1:9")).isLoopbackAddress()).isTrue();
+  }
+
+  /** No name server is asked for a name in brackets. */
+  @Test
+  void oneUnknownNameDoesNotSpoilAList() {
+    List<String> warnings = new ArrayList<>();
+    assertThat(Addresses.services(List.of("[retired]", "10.1.2.3"), warnings::add))
+        .containsExactly(Addresses.service("10.1.2.3"));
+    assertThat(warnings).singleElement().asString().contains("[retired]", "left out");
+    assertThatThrownBy(() -> Addresses.services(List.of("[a]", "[b]"), warnings::add))
+        .hasMessageContainingAll("[a]", "[b]", "no known host");
+    assertThatThrownBy(() -> Addresses.services(List.of("10.1.2.3", "10.1.2.4:x"), warnings::add))
+        .hasMessageContaining("not a port number");
   }
 }

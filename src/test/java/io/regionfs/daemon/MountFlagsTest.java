@@ -108,4 +108,13 @@ class MountFlagsTest {
           .isInstanceOf(IllegalArgumentException.class);
     }
   }
+
+  @Test
+  void valuesAreReadAsPeopleTypeThem() {
+    assertThat(
+            MountFlags.parse(
+                List.of("transport=Threads,timeout=30s,replicas=\"2\",squash= ROOT\r")))
+        .isEqualTo(
+            MountFlags.parse(List.of("transport=threads,timeout=30,replicas=2,squash=root")));
+  }
 }

@@ -4,8 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.client.Addresses;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class ReplicaAddressesTest {
   private static final List<String> THREE =
@@ -53,5 +57,25 @@ class ReplicaAddressesTest {
     assertThatThrownBy(() -> two.check(1, Addresses.service("127.0.0.1:7000"), false))
         .hasMessageContaining("give 1, 3 or 5");
     two.check(1, Addresses.service("127.0.0.1:7000"), true);
+  }
+
+  /** No name server is asked for a name in brackets. */
+  @Test
+  void aReplicaStartsAgainAfterTheNameOfAPeerHasGone(@TempDir Path state) throws IOException {
+    List<String> peers = List.of(THREE.get(0), THREE.get(1), "3=[retired]");
+    List<String> warnings = new ArrayList<>();
+    assertThatThrownBy(() -> ReplicaAddresses.parse(peers, state, warnings::add))
+        .hasMessageContaining("no known host");
+    ReplicaIdentity.in(state, 1, "127.0.0.1:7000").in("cluster", THREE).keep(state);
+    assertThat(ReplicaAddresses.parse(peers, state, warnings::add))
+        .isEqualTo(ReplicaAddresses.parse(THREE));
+    assertThat(warnings).singleElement().asString().contains("[retired]", THREE.get(2));
+  }
+
+  @Test
+  void aReplicaAtAnIpv6AddressReadsItsIdentityAgain(@TempDir Path state) throws IOException {
+    String address = Addresses.text(Addresses.service("[::1]:7000"));
+    ReplicaIdentity.in(state, 1, address).in("cluster", List.of("1=" + address)).keep(state);
+    assertThat(ReplicaIdentity.founders(state)).containsExactly("1=" + address);
   }
 }

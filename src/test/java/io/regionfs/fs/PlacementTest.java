@@ -13,6 +13,8 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The attribute {@code regionfs.home} of directories. */
 class PlacementTest {
@@ -121,5 +123,39 @@ class PlacementTest {
 
   private int wantedOfNew(RegionFileSystem node, InodeId in) {
     return node.makeFile(in, Name.of("x" + names++), 0644, Files.CALLER).copies().wanted();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      ignoreLeadingAndTrailingWhitespace = false,
+      value = {
+        "home,'NODE2\n',node2",
+        "home, Emptiest,emptiest",
+        "replicas,'2\r\n',2",
+        "stripe,4X64k,4x64K",
+        "stripe,4 x 1.5 MiB,4x1536K",
+        "stripe,4x16384K,4x16M",
+        "stripe,'4x1024K\n',4x1024K",
+        "stripe, 4,4"
+      })
+  void aValueIsStoredInTheFormThatEveryVersionReads(String name, String typed, String stored) {
+    byte[] attribute = bytes("user.regionfs." + name);
+    one.setXattr(directory, attribute, bytes(typed), 0, Files.CALLER);
+    assertThat(two.xattr(directory, attribute)).isEqualTo(bytes(stored));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "replicas,4",
+    "replicas,2 2",
+    "stripe,4x64",
+    "stripe,4x65k",
+    "stripe,1X1m",
+    "stripe,4x2t"
+  })
+  void aWrongValueIsRefusedInAnyForm(String name, String typed) {
+    byte[] attribute = bytes("user.regionfs." + name);
+    assertThat(refusal(() -> one.setXattr(directory, attribute, bytes(typed), 0, Files.CALLER)))
+        .contains(Errno.EINVAL);
   }
 }

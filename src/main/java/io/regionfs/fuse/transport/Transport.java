@@ -1,5 +1,6 @@
 package io.regionfs.fuse.transport;
 
+import io.regionfs.model.UserInput;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.stream.Collectors;
@@ -27,16 +28,16 @@ public enum Transport {
    * @throws IllegalArgumentException if there is no such transport; the message lists all
    */
   public static Transport parse(String text) {
-    for (Transport transport : values()) {
-      if (transport.text().equals(text)) {
-        return transport;
-      }
-    }
-    throw new IllegalArgumentException(
-        "unknown transport '"
-            + text
-            + "' (known: "
-            + Arrays.stream(values()).map(Transport::text).collect(Collectors.joining(", "))
-            + ")");
+    return UserInput.choice(text, values())
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException(
+                    "unknown transport '"
+                        + text
+                        + "' (known: "
+                        + Arrays.stream(values())
+                            .map(Transport::text)
+                            .collect(Collectors.joining(", "))
+                        + ")"));
   }
 }

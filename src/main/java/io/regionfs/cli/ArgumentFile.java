@@ -1,0 +1,156 @@
+package io.regionfs.cli;
+
+import io.regionfs.daemon.Directories;
+import io.regionfs.model.UserInput;
+import io.regionfs.posix.TextFiles;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Reads {@code @FILE}, a file of arguments, as the systemd units give it to {@code mount} and
+ * {@code meta}.
+ *
+ * <p>Words are split as a shell splits them, but nothing is expanded. Quotes may begin within a
+ * word. A comment begins with a word that begins with #. A backslash escapes only quotes and
+ * itself, and only within quotes. What is wrong is an {@link IllegalArgumentException} that names
+ * the line.
+ */
+final class ArgumentFile {
+  private static final int MOST_BYTES = 1 << 20;
+  private static final int MOST_NESTED = 8;
+  private static final String TYPOGRAPHIC_QUOTES = "“”„‘’«»";
+  private static final char NOT_DECODED = 0xfffd;
+
+  private final List<String> words = new ArrayList<>();
+
+  private ArgumentFile() {}
+
+  /** The arguments, with the words of each file in its place. */
+  static List<String> expand(List<String> arguments) {
+    return expand(arguments, 0);
+  }
+
+  private static List<String> expand(List<String> arguments, int depth) {
+    List<String> expanded = new ArrayList<>();
+    for (String argument : arguments) {
+      if (!argument.startsWith("@") || expanded.contains("--")) {
+        expanded.add(argument);
+      } else if (argument.startsWith("@@")) {
+        expanded.add(argument.substring(1));
+      } else if (!namesFile(argument)) {
+        expanded.add(argument);
+      } else if (depth == MOST_NESTED) {
+        throw new IllegalArgumentException(argument + " includes itself: remove that line");
+      } else {
+        expanded.addAll(expand(read(Path.of(argument.substring(1))), depth + 1));
+      }
+    }
+    return expanded;
+  }
+
+  /** A directory may be called {@code @types}. A misspelled file must not become a mount point. */
+  private static boolean namesFile(String argument) {
+    if (Files.exists(Path.of(argument), LinkOption.NOFOLLOW_LINKS)) {
+      return false;
+    }
+    Path file = Path.of(argument.substring(1));
+    return file.isAbsolute()
+        || argument.endsWith(".conf")
+        || (Files.exists(file) && !Files.isDirectory(file));
+  }
+
+  private static List<String> read(Path file) {
+    byte[] content;
+    try (InputStream in = Files.newInputStream(file)) {
+      content = in.readNBytes(MOST_BYTES + 1);
+    } catch (IOException e) {
+      throw new IllegalArgumentException(
+          "cannot read the arguments in " + file + ": " + Directories.reason(e), e);
+    }
+    if (content.length > MOST_BYTES) {
+      throw new IllegalArgumentException(file + " is too large for a file of arguments");
+    }
+    ArgumentFile parsed = new ArgumentFile();
+    List<String> lines = TextFiles.lines(content);
+    for (int i = 0; i < lines.size(); i++) {
+      try {
+        parsed.addLine(UserInput.strip(lines.get(i)));
+      } catch (IllegalArgumentException e) {
+        throw new IllegalArgumentException(
+            "line " + (i + 1) + " of " + file + " " + e.getMessage(), e);
+      }
+    }
+    return parsed.words;
+  }
+
+  private void addLine(String line) {
+    if (line.indexOf(0) >= 0) {
+      throw notText();
+    }
+    int at = 0;
+    while (at < line.length() && line.charAt(at) != '#') {
+      boolean continues = at == line.length() - 1 && line.charAt(at) == '\\';
+      boolean assigns = line.charAt(at) == '=' && lastWord().matches("--[a-z-]+");
+      at = continues || assigns || UserInput.isBlank(line.charAt(at)) ? at + 1 : addWord(line, at);
+    }
+  }
+
+  /** Returns where the word ends. */
+  private int addWord(String line, int start) {
+    // In a list of mount options, double quotes keep the commas of a value: MountWords needs them.
+    boolean isList = lastWord().equals("-o") || line.startsWith("-o", start);
+    StringBuilder word = new StringBuilder();
+    int at = start;
+    while (at < line.length() && !UserInput.isBlank(line.charAt(at))) {
+      char c = line.charAt(at);
+      boolean beginsValue = at == start || line.charAt(at - 1) == '=';
+      if (c == '"' || c == '\'') {
+        boolean kept = isList && at > start && beginsValue && !word.toString().equals("-o=");
+        String quote = kept ? "\"" : "";
+        at = addQuoted(line, at, word.append(quote));
+        word.append(quote);
+      } else if (beginsValue && TYPOGRAPHIC_QUOTES.indexOf(c) >= 0) {
+        throw new IllegalArgumentException("has the typographic quote " + c + ": write \" instead");
+      } else {
+        word.append(c);
+        at++;
+      }
+    }
+    if (word.toString().indexOf(NOT_DECODED) >= 0) {
+      throw notText();
+    }
+    words.add(word.toString());
+    return at;
+  }
+
+  /** Returns the place after the closing quote. */
+  private static int addQuoted(String line, int start, StringBuilder word) {
+    char quote = line.charAt(start);
+    int at = start + 1;
+    while (at < line.length() && line.charAt(at) != quote) {
+      if (line.charAt(at) == '\\'
+          && at + 1 < line.length()
+          && "\\\"'".indexOf(line.charAt(at + 1)) >= 0) {
+        at++;
+      }
+      word.append(line.charAt(at++));
+    }
+    if (at == line.length()) {
+      throw new IllegalArgumentException("has a quote " + quote + " that is not closed");
+    }
+    return at + 1;
+  }
+
+  private String lastWord() {
+    return words.isEmpty() ? "" : words.get(words.size() - 1);
+  }
+
+  private static IllegalArgumentException notText() {
+    return new IllegalArgumentException("is not UTF-8: save the file in that encoding");
+  }
+}

@@ -1,0 +1,71 @@
+package io.regionfs.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ArgumentFileTest {
+  @TempDir private Path directory = Path.of("");
+
+  private List<String> read(String text, Charset encoding) throws IOException {
+    Path file = Files.write(directory.resolve("x.conf"), text.getBytes(encoding));
+    return ArgumentFile.expand(List.of("@" + file));
+  }
+
+  private List<String> read(String text) throws IOException {
+    return read(text, StandardCharsets.UTF_8);
+  }
+
+  @Test
+  void anyEditorMayHaveSavedIt() throws IOException {
+    for (Charset encoding :
+        List.of(StandardCharsets.UTF_8, StandardCharsets.UTF_16LE, StandardCharsets.UTF_16BE)) {
+      for (String end : List.of("\n", "\r\n", "\r")) {
+        assertThat(
+                read(
+                    "\ufeff# it's mine\n/mnt/größe\n--memory\u00a08G".replace("\n", end), encoding))
+            .containsExactly("/mnt/größe", "--memory", "8G");
+      }
+    }
+    assertThat(read("# größe\n/mnt", StandardCharsets.ISO_8859_1)).containsExactly("/mnt");
+  }
+
+  @Test
+  void wordsAreSplitAsByAShell() throws IOException {
+    assertThat(read("/mnt/d#1 # one\n--memory=\"8 G\" \\\n --name = 'a#b' \"\\\"\" a\\b ''"))
+        .containsExactly("/mnt/d#1", "--memory=8 G", "--name", "a#b", "\"", "a\\b", "");
+  }
+
+  @Test
+  void aMountOptionKeepsTheQuotesAroundItsCommas() throws IOException {
+    assertThat(read("-o meta=\"a,b\",ro\n-o \"ro,soft\"\n-o='ro,soft'"))
+        .containsExactly("-o", "meta=\"a,b\",ro", "-o", "ro,soft", "-o=ro,soft");
+  }
+
+  @Test
+  void whatIsWrongIsNamedWithItsLine() {
+    assertThatThrownBy(() -> read("/mnt\n--name \"a\n--memory 8G"))
+        .hasMessageContainingAll("line 2 of", "x.conf", "not closed");
+    assertThatThrownBy(() -> read("--name=“a”")).hasMessageContaining("typographic quote");
+    assertThatThrownBy(() -> read("/mnt/größe", StandardCharsets.ISO_8859_1))
+        .hasMessageContaining("not UTF-8");
+    assertThatThrownBy(() -> read("/mnt", StandardCharsets.UTF_16LE))
+        .hasMessageContaining("not UTF-8");
+    assertThatThrownBy(() -> read("@" + directory.resolve("x.conf")))
+        .hasMessageContaining("includes itself");
+  }
+
+  @Test
+  void otherArgumentsWithAnAtSignStay() {
+    assertThat(ArgumentFile.expand(List.of("@types", "@src", "@@/a", "--", "@/b")))
+        .containsExactly("@types", "@src", "@/a", "--", "@/b");
+  }
+}
