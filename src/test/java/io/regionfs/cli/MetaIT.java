@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.Json;
 import io.regionfs.posix.LibC;
+import io.regionfs.testing.TimedOut;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -120,7 +121,7 @@ class MetaIT {
         return leader;
       }
     }
-    throw new AssertionError("no leader: " + status());
+    throw new TimedOut("no leader: " + status());
   }
 
   /** Its disk is known from then on. */

@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.TimedOut;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -85,7 +86,7 @@ final class Shell {
     if (!process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
       process.descendants().forEach(ProcessHandle::destroyForcibly);
       process.destroyForcibly();
-      throw new AssertionError("it hangs: " + List.of(command));
+      throw new TimedOut("it hangs: " + List.of(command));
     }
     return new Result(process.exitValue(), out.join(), err.join());
   }
@@ -118,7 +119,7 @@ final class Shell {
     long end = System.nanoTime() + PATIENCE.toNanos();
     while (!condition.getAsBoolean()) {
       if (System.nanoTime() - end > 0) {
-        throw new AssertionError("still not so after " + PATIENCE.toSeconds() + " s: " + what);
+        throw new TimedOut("still not so after " + PATIENCE.toSeconds() + " s: " + what);
       }
       TimeUnit.MILLISECONDS.sleep(20);
     }
@@ -127,7 +128,9 @@ final class Shell {
   /** Waits until the programs have ended, each with exit code 0 and without a complaint. */
   static void awaitSuccess(List<Process> programs) throws IOException, InterruptedException {
     for (Process program : programs) {
-      assertThat(program.waitFor(60, TimeUnit.SECONDS)).isTrue();
+      if (!program.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
+        throw new TimedOut("it hangs: " + program.info());
+      }
       assertThat(new String(program.getErrorStream().readAllBytes(), StandardCharsets.UTF_8))
           .isEmpty();
       assertThat(program.exitValue()).isZero();

@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+import io.regionfs.testing.TimedOut;
 import java.io.BufferedReader;
 import java.io.BufferedWriter;
 import java.io.IOException;
@@ -109,7 +110,7 @@ final class Mapper implements AutoCloseable {
   int status() {
     try {
       if (!process.waitFor(SECONDS, TimeUnit.SECONDS)) {
-        throw new AssertionError("the process does not end");
+        throw new TimedOut("the process does not end");
       }
       return process.exitValue();
     } catch (InterruptedException e) {

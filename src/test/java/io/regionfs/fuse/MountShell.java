@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+import io.regionfs.testing.TimedOut;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -25,7 +26,7 @@ final class MountShell {
       String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
       if (!process.waitFor(SECONDS, TimeUnit.SECONDS)) {
         process.destroyForcibly();
-        throw new AssertionError(command + " does not end");
+        throw new TimedOut(command + " does not end");
       }
       return new Result(process.exitValue(), output.strip());
     } catch (IOException e) {

@@ -8,6 +8,7 @@ import io.regionfs.metaserver.raft.RaftOptions.Role;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
+import io.regionfs.testing.TimedOut;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -195,7 +196,7 @@ final class ReplicaCluster implements AutoCloseable {
     long deadline = System.nanoTime() + DEADLINE.toNanos();
     while (!condition.getAsBoolean()) {
       if (System.nanoTime() > deadline) {
-        throw new AssertionError("not in time: " + what);
+        throw new TimedOut("not in time: " + what);
       }
       try {
         Thread.sleep(10);
