@@ -2,6 +2,7 @@ package io.regionfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Rounds;
 import io.regionfs.verbs.Atomics;
 import java.net.URL;
 import java.net.URLClassLoader;
@@ -121,7 +122,7 @@ class KeyValueStoreTest {
     Map<String, String> expected = new HashMap<>();
     try (Store one = Store.of(regions[0]);
         Store other = Store.of(regions[1])) {
-      for (int i = 0; i < 3000; i++) {
+      for (int i = 0; i < Rounds.of(1_500, 3_000); i++) {
         Store store = random.nextBoolean() ? one : other;
         String key = "key" + random.nextInt(KEYS);
         switch (random.nextInt(4)) {
@@ -173,7 +174,7 @@ class KeyValueStoreTest {
 
   private static @Nullable Void count(Region region, String name) throws Exception {
     try (Store store = Store.of(region)) {
-      for (int i = 1; i <= 300; i++) {
+      for (int i = 1; i <= Rounds.of(100, 300); i++) {
         for (int counter = 0; counter < COUNTERS; counter++) {
           store.put(name + counter, "0".repeat(i % 20) + i);
         }

@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.LibC;
+import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
@@ -36,7 +37,8 @@ class MappingStressIT {
   private static final int HOSTS = 3;
   private static final int PAGE = 4096;
   private static final int SHARED_BYTES = 12 * PAGE + 100;
-  private static final long OPERATIONS = Long.getLong("regionfs.stress.operations", 24_000);
+  private static final long OPERATIONS =
+      Long.getLong("regionfs.stress.operations", Rounds.of(9_000, 96_000));
   private static final long DEADLINE_SECONDS = 60 + OPERATIONS / 200;
 
   /** After the bytes that have an owner: bytes of whoever has the lock, and an end that moves. */

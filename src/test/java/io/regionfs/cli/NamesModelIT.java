@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -33,7 +34,8 @@ import org.junit.jupiter.api.Timeout;
  */
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class NamesModelIT extends SharedCluster {
-  private static final int STEPS = Integer.getInteger("regionfs.names.steps", 400);
+  private static final int STEPS =
+      Integer.getInteger("regionfs.names.steps", Rounds.of(200, 2_000));
   private static final int STEPS_BETWEEN_WALKS = 25;
   private static final int MOST_OPEN = 6;
   private static final int STEPS_TOLD = 12;

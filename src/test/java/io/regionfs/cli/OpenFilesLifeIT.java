@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -20,8 +21,8 @@ import org.junit.jupiter.api.Test;
 class OpenFilesLifeIT {
   private static final int PAGE = 4096;
   private static final int MAPPED_BYTES = 8 * PAGE;
-  private static final int STEPS = Integer.getInteger("regionfs.life.steps", 240);
-  private static final int STEPS_PER_KILL = 80;
+  private static final int STEPS = Integer.getInteger("regionfs.life.steps", Rounds.of(120, 960));
+  private static final int STEPS_PER_KILL = Rounds.of(50, 80);
   private static final int MOST_OPEN = 4;
 
   /** What the file has to hold. */

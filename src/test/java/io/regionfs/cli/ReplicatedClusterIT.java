@@ -2,6 +2,8 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Rounds;
+import io.regionfs.testing.TimedOut;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -74,7 +76,9 @@ class ReplicatedClusterIT extends SharedCluster {
   private static void await(String what, BooleanSupplier condition) throws InterruptedException {
     long end = System.nanoTime() + PATIENCE.toNanos();
     while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime()).as("waited too long: %s", what).isLessThan(end);
+      if (System.nanoTime() - end > 0) {
+        throw new TimedOut("waited too long: " + what);
+      }
       Thread.sleep(50);
     }
   }
@@ -171,7 +175,7 @@ class ReplicatedClusterIT extends SharedCluster {
   @Test
   void noReadIsStaleOnEitherSideOfAPartition() throws Exception {
     FabricUnderTest.assumeOwnTcp();
-    int rounds = Integer.getInteger("regionfs.probe.rounds", 2);
+    int rounds = Integer.getInteger("regionfs.probe.rounds", Rounds.of(2, 10));
     List<Process> probes = new ArrayList<>();
     List<Future<List<Operation>>> outputs = new ArrayList<>();
     try {

@@ -11,6 +11,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.AdoptCopy;
+import io.regionfs.testing.Rounds;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
@@ -196,7 +197,7 @@ class HomeChangeTest {
   }
 
   static LongStream seeds() {
-    return LongStream.rangeClosed(1, Long.getLong("regionfs.seeds", 4));
+    return LongStream.rangeClosed(1, Long.getLong("regionfs.seeds", Rounds.of(2, 16)));
   }
 
   @ParameterizedTest(name = "seed {0}")

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.testing.Rounds;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
@@ -27,7 +28,7 @@ class MovingRegionTest {
   private static final InodeId INODE = new InodeId(1);
 
   /** After this time there are pauses between moves. Without any, writers may wait for minutes. */
-  private static final long RELENTLESS_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final long RELENTLESS_NANOS = TimeUnit.SECONDS.toNanos(Rounds.of(1, 5));
 
   abstract static class WhileItMoves extends SharedRegionContract {
     private final DeviceUnderTest device;

@@ -3,6 +3,7 @@ package io.regionfs.data;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.FallocateMode;
+import io.regionfs.testing.Rounds;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -51,7 +52,7 @@ abstract class SharedRegionContract {
 
   @Test
   void noAppendIsLostBesideOtherGrowth() throws Exception {
-    int appends = 60;
+    int appends = Rounds.of(30, 60);
     AtomicInteger written = new AtomicInteger();
     Parallel.run(
         THREADS,
@@ -85,7 +86,7 @@ abstract class SharedRegionContract {
           Random random = new Random(seed + index);
           try (RegionBytes own = new RegionBytes(ways().get(index % ways().size()));
               Region region = open(index % ways().size())) {
-            for (int i = 0; i < 150; i++) {
+            for (int i = 0; i < Rounds.of(50, 150); i++) {
               int before = begun.get();
               boolean quiet = ended.get() == before;
               long offset = random.nextInt(SPAN);

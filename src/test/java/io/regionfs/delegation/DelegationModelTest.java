@@ -12,6 +12,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.RegionStat;
+import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,7 +30,8 @@ import org.junit.jupiter.api.io.TempDir;
  * calls have the same outcome, whichever node makes them.
  */
 class DelegationModelTest {
-  private static final int CALLS = Integer.getInteger("regionfs.model.calls", 3_000);
+  private static final int CALLS =
+      Integer.getInteger("regionfs.model.calls", Rounds.of(1_500, 15_000));
   private static final int KILLS = Integer.getInteger("regionfs.model.kills", 300);
   private static final int NODES = 3;
   private static final int NAMES = 4;

@@ -15,6 +15,7 @@ import io.regionfs.model.Caller;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.testing.Rounds;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
@@ -424,7 +425,7 @@ class DispatcherTest {
     long seed = System.nanoTime();
     System.out.println("seed " + seed);
     Random random = new Random(seed);
-    for (int i = 0; i < 20_000; i++) {
+    for (int i = 0; i < Rounds.of(5_000, 100_000); i++) {
       byte[] body = new byte[random.nextInt(random.nextBoolean() ? 8 : 120)];
       random.nextBytes(body);
       if (random.nextBoolean()) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.regionfs.posix.LibC;
+import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -177,7 +178,7 @@ class KernelCachesIT {
     for (int i = 0; i < directories; i++) {
       Files.createDirectory(a.resolve("d" + i));
     }
-    for (int i = 0; i < 3000; i++) {
+    for (int i = 0; i < Rounds.of(1_000, 10_000); i++) {
       Path from = random.nextBoolean() ? a : b;
       String name = "d" + random.nextInt(directories) + "/" + random.nextInt(2);
       String other = "d" + random.nextInt(directories) + "/" + random.nextInt(2);

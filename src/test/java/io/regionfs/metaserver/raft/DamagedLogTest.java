@@ -9,6 +9,7 @@ import io.regionfs.metaserver.raft.RaftOptions.Role;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.Reply;
+import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -30,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A damaged directory is refused, or gives what was there at some time; never anything else. */
 class DamagedLogTest {
-  private static final int TRIALS = 40;
+  private static final int TRIALS = Rounds.of(12, 120);
   private static final int COMMANDS = 60;
 
   private final Set<Long> prefixes = new HashSet<>();

@@ -62,7 +62,7 @@ class NamespacePropertiesTest {
     return views;
   }
 
-  @Property(tries = 300, edgeCases = EdgeCasesMode.NONE)
+  @Property(edgeCases = EdgeCasesMode.NONE)
   void theSameCommandsGiveTheSameStateAndReplies(@ForAll("commands") List<Command> commands) {
     Namespace one = new Namespace();
     Namespace other = new Namespace();
@@ -75,7 +75,7 @@ class NamespacePropertiesTest {
     assertThat(one.fingerprint()).as("one command more").isNotEqualTo(other.fingerprint());
   }
 
-  @Property(tries = 200, edgeCases = EdgeCasesMode.NONE)
+  @Property(edgeCases = EdgeCasesMode.NONE)
   void changesNameExactlyWhatLooksDifferent(@ForAll("commands") List<Command> commands) {
     Namespace namespace = new Namespace();
     for (Command command : commands) {
@@ -96,7 +96,7 @@ class NamespacePropertiesTest {
   }
 
   /** Each command comes again later, with another stamp, number or even operation. */
-  @Property(tries = 300, edgeCases = EdgeCasesMode.NONE)
+  @Property(edgeCases = EdgeCasesMode.NONE)
   void aRepeatedCommandGetsItsFirstAnswer(@ForAll("commands") List<Command> commands) {
     Namespace namespace = new Namespace();
     namespace.apply(Tree.openSession(99));
@@ -119,7 +119,7 @@ class NamespacePropertiesTest {
     }
   }
 
-  @Property(tries = 300, edgeCases = EdgeCasesMode.NONE)
+  @Property(edgeCases = EdgeCasesMode.NONE)
   void timesNeverRunBackwards(@ForAll("commands") List<Command> commands) {
     Namespace namespace = new Namespace();
     Map<Long, Attributes> last = new HashMap<>();
@@ -149,7 +149,7 @@ class NamespacePropertiesTest {
     return Messages.nanos(time);
   }
 
-  @Property(tries = 300, edgeCases = EdgeCasesMode.NONE)
+  @Property(edgeCases = EdgeCasesMode.NONE)
   void accessListsAndModesAgree(@ForAll("commands") List<Command> commands) {
     Namespace namespace = new Namespace();
     for (Command command : commands) {
@@ -170,7 +170,7 @@ class NamespacePropertiesTest {
   }
 
   /** A directory's links are its subdirectories, a file's its names; nothing is out of reach. */
-  @Property(tries = 300, edgeCases = EdgeCasesMode.NONE)
+  @Property(edgeCases = EdgeCasesMode.NONE)
   void theTreeIsWhole(@ForAll("commands") List<Command> commands) {
     Namespace namespace = new Namespace();
     commands.forEach(namespace::apply);
@@ -224,7 +224,7 @@ class NamespacePropertiesTest {
     return paths;
   }
 
-  @Property(tries = 300, edgeCases = EdgeCasesMode.NONE)
+  @Property(edgeCases = EdgeCasesMode.NONE)
   void namesFollowTheModel(@ForAll("commands") List<Command> commands) {
     Namespace namespace = new Namespace();
     PathModel model = new PathModel();

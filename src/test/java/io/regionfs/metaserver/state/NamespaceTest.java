@@ -18,6 +18,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.SetXattr;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.testing.Rounds;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -321,7 +322,7 @@ class NamespaceTest {
   @Test
   void aHugeDirectoryIsListedWhileItChanges() {
     long d = inode(tree.directory(ROOT, "d"));
-    int count = 200_000;
+    int count = Rounds.of(70_000, 200_000);
     for (int i = 0; i < count; i++) {
       tree.file(d, "stays-or-goes-" + i);
     }

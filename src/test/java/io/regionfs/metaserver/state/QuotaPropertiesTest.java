@@ -21,7 +21,7 @@ class QuotaPropertiesTest {
     return RandomCommands.lists(150);
   }
 
-  @Property(tries = 1_000, edgeCases = EdgeCasesMode.NONE)
+  @Property(edgeCases = EdgeCasesMode.NONE)
   void theUseIsWhatACountGives(@ForAll("commands") List<Command> commands) {
     Namespace namespace = new Namespace();
     for (Command command : commands) {

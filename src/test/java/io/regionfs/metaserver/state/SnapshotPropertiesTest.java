@@ -68,7 +68,7 @@ class SnapshotPropertiesTest {
     return bytes.toByteArray();
   }
 
-  @Property(tries = 600, edgeCases = EdgeCasesMode.NONE)
+  @Property(edgeCases = EdgeCasesMode.NONE)
   void itHasTheStateInWhichItBegan(
       @ForAll("commands") List<Command> before,
       @ForAll("commands") List<Command> meanwhile,
@@ -93,7 +93,7 @@ class SnapshotPropertiesTest {
     assertThat(snapshot(restored)).isEqualTo(snapshot(replica));
   }
 
-  @Property(tries = 300, edgeCases = EdgeCasesMode.NONE)
+  @Property(edgeCases = EdgeCasesMode.NONE)
   void damageIsRefused(
       @ForAll("commands") List<Command> commands,
       @ForAll @IntRange(min = 0, max = 1_000_000) int where,
