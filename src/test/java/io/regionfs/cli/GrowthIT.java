@@ -2,13 +2,17 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Files that grow beyond the memory of their host. */
+/** Files that grow beyond the memory of their host, or outnumber its descriptors. */
 @Timeout(120)
 class GrowthIT extends SharedCluster {
   @Override
@@ -52,6 +56,44 @@ class GrowthIT extends SharedCluster {
     assertThat(homeOf("small")).isEqualTo(homeOf("first"));
     write(2, "small", 40);
     assertThat(homeOf("small")).isNotEqualTo(homeOf("first"));
+  }
+
+  /** The kernel refuses the first attempt, of which the program leaves nothing. */
+  @Test
+  void theAttemptAfterTheKernelHasFilledTheMemorySucceeds() throws Exception {
+    write(2, "first", 40);
+    String attempt =
+        "exec 3> \"$1\"; head -c 40M /dev/zero >&3 || { truncate -s 0 \"$1\"; exit 1; }";
+    cluster.exec(2, "sh", "-c", attempt, "sh", cluster.mnt(2).resolve("refused"));
+    Files.delete(cluster.mnt(2).resolve("refused"));
+    write(2, "second", 40);
+  }
+
+  @Test
+  void moreFilesCanBeOpenThanTheNodeHasDescriptors() throws Exception {
+    long node = cluster.pid(1);
+    String limit =
+        cluster
+            .shell
+            .run("prlimit", "--pid", node, "-n", "--noheadings", "-o", "SOFT")
+            .succeeded()
+            .out()
+            .strip();
+    cluster.shell.run("prlimit", "--pid", node, "--nofile=400:").succeeded();
+    List<FileChannel> open = new ArrayList<>();
+    try {
+      for (int i = 0; i < 400; i++) {
+        open.add(FileChannel.open(Files.writeString(cluster.mnt(1).resolve("f" + i), "x")));
+        assertThat(open.get(i).read(ByteBuffer.allocate(2))).isEqualTo(1);
+      }
+      assertThat(cluster.mnt(2).resolve("f399")).hasContent("x");
+      assertThat(cluster.status(1)).as("the node still accepts connections").isNotEmpty();
+    } finally {
+      for (FileChannel file : open) {
+        file.close();
+      }
+      cluster.shell.run("prlimit", "--pid", node, "--nofile=" + limit + ":").succeeded();
+    }
   }
 
   @Test

@@ -15,10 +15,30 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @SuppressWarnings("try") // the fixture may be interrupted
 class SaveIT {
+  /** Files and directories whose placement is not that of their directory. */
+  private static final String PLACE =
+      """
+      mkdir "$1"; cd "$1"; mkdir safe wide
+      echo x > single; echo x > unstriped
+      setfattr -n user.regionfs.replicas -v 2 safe; setfattr -n user.regionfs.stripe -v 2x16M wide
+      for name in safe/usual safe/copied wide/usual wide/striped; do echo x > $name; done
+      mkdir safe/scratch; setfattr -x user.regionfs.replicas safe/scratch; echo x > safe/scratch/f
+      mv single wide/striped safe; mv unstriped safe/copied wide
+      """;
+
+  private static String placements(ClusterFixture cluster, Path mount) throws Exception {
+    String list =
+        "cd \"$1\"; for name in $(find . | sort); do echo $name"
+            + " $(getfattr --only-values -n user.regionfs.replicas $name)"
+            + " $(getfattr --only-values -n user.regionfs.stripe $name); done";
+    return cluster.shell.run("sh", "-c", list, "sh", mount.resolve("placed")).succeeded().out();
+  }
+
   @Test
   void aClusterComesBackFromItsArchive(@TempDir Path directory) throws Exception {
     Path archive = directory.resolve("all.tar");
     List<String> before;
+    String placed;
     try (ClusterFixture cluster = new ClusterFixture(2)) {
       Path one = cluster.mnt(1);
       Path made = Files.createDirectory(one.resolve("tree"));
@@ -27,6 +47,8 @@ class SaveIT {
           "setfattr -n user.regionfs.home -v host-2 'a/b' && setfattr -n user.regionfs.replicas -v"
               + " 2 'a/b' && setfattr -n user.regionfs.stripe -v 2x1M 'a/b'";
       cluster.shell.run("sh", "-c", "cd " + made + " && " + choose).succeeded();
+      cluster.shell.run("sh", "-ec", PLACE, "sh", one.resolve("placed")).succeeded();
+      placed = placements(cluster, one);
       before = SampleTree.describe(cluster.mnt(2).resolve("tree"));
       Shell.Result saved = cluster.shell.regionfs("save", cluster.mnt(2), archive).succeeded();
       assertThat(saved.out()).contains("Saved", "files");
@@ -65,6 +87,7 @@ class SaveIT {
                     .out())
             .startsWith("2");
       }
+      assertThat(placements(cluster, two)).isEqualTo(placed).contains("2x16384K");
       Shell.Result again = cluster.shell.regionfs("load", archive, two);
       assertThat(again.exit()).isEqualTo(1);
       assertThat(again.err()).contains("nothing was loaded", "--overwrite");
