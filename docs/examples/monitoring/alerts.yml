@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus"
-          description: "The files in the memory of a node that has ended cannot be read. Mount there again with the same --state-dir."
+          description: "The files of a node that has ended cannot be read, unless they have copies. Mount there again with the same --state-dir."
 
       - alert: RegionFSHostLost
         # Hosts that have left for good stay known, so this compares with the last hour.
@@ -20,6 +20,25 @@ groups:
         annotations:
           summary: "the cluster has {{ $value }} hosts, fewer than in the last hour"
           description: "'regionfs top' names the host that is down. If it was unmounted on purpose, this ends after an hour."
+
+      # Every node counts the files of the whole cluster, hence max.
+      - alert: RegionFSFilesUnreadable
+        expr: max by (state) (regionfs_hurt_files{state=~"away|lost"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} files are {{ $labels.state }} and cannot be read"
+          description: "'regionfs status' names the host and what to do; 'regionfs find --{{ $labels.state }}' lists the files."
+
+      - alert: RegionFSCopiesMissing
+        expr: max(regionfs_hurt_files{state="degraded"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} files have fewer copies than asked for"
+          description: "Stop no host now. If the number does not fall, start the hosts that are down, or lend more memory."
 
       - alert: RegionFSMetadataUnreachable
         expr: regionfs_metadata_reachable == 0
@@ -68,10 +87,10 @@ groups:
           description: "Look for pauses of the host or its network at that time. Locks that its programs held were lost."
 
       - alert: RegionFSTrouble
-        expr: regionfs_trouble == 1
+        expr: max(regionfs_trouble) == 1
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "'regionfs status' shows trouble at {{ $labels.instance }}"
-          description: "Run 'regionfs status' on that host: it says what is wrong and what to do."
+          summary: "'regionfs status' shows trouble"
+          description: "Run 'regionfs status' on any host: it says what is wrong and what to do."

@@ -10,7 +10,6 @@ final class FabricText {
   private FabricText() {}
 
   static void print(Map<?, ?> fabric, Map<?, ?> regions, PrintWriter out) {
-    StatusText.trouble(out, fabric);
     StatusText.line(
         out,
         "pinned",

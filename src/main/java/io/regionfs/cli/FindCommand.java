@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.daemon.ControlClient;
 import io.regionfs.daemon.RunningMounts;
+import io.regionfs.model.FileHealth;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.TerminalText;
 import java.io.BufferedOutputStream;
@@ -13,11 +14,9 @@ import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.HashSet;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -36,14 +35,15 @@ import picocli.CommandLine.Spec;
       "Find files whose bytes cannot be read.",
       "%nThe bytes of a file are in the memory of one host. They are lost when that host loses its"
           + " memory. While its mount has ended, they are away: they can be read again when it is back"
-          + " with its memory.%n"
+          + " with its memory. A file is not listed while another host has a copy of it.%n"
     },
     footer = {
       "%nExample, to remove them:",
       "  regionfs find --lost -0 /mnt/regions | xargs -0 rm --"
     })
 final class FindCommand implements Callable<Integer> {
-  private static final int TOGETHER = 5000;
+  /** The node asks the metadata service about each file that a host does not have. */
+  private static final Duration DEADLINE = Duration.ofMinutes(1);
 
   @Spec private @Nullable CommandSpec spec;
 
@@ -66,9 +66,6 @@ final class FindCommand implements Callable<Integer> {
 
   private final boolean terminal = Processes.isOutputTerminal();
 
-  /** Files that their home has not been asked for yet. */
-  private final Map<Long, List<TreeWalk.Found>> byHome = new TreeMap<>();
-
   /** The number of files by the names of hosts that are away. */
   private final Map<String, Integer> notListed = new TreeMap<>();
 
@@ -80,10 +77,11 @@ final class FindCommand implements Callable<Integer> {
     MountedPath root = MountedPath.ofDirectory(directory);
     // Names are bytes, so a pipe gets them as they are.
     try (OutputStream out = new BufferedOutputStream(new FileOutputStream(FileDescriptor.out))) {
-      TreeWalk.below(root, found -> consider(root.node(), found, out));
-      for (long home : List.copyOf(byHome.keySet())) {
-        printMissing(root.node(), home, out);
-      }
+      UnreadableFiles files =
+          new UnreadableFiles(
+              (host, inodes) -> missing(root.node(), host, inodes), one -> found(one, out));
+      TreeWalk.below(root, files::consider);
+      files.finish();
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }
@@ -97,48 +95,28 @@ final class FindCommand implements Callable<Integer> {
     return Main.DONE;
   }
 
-  private void consider(RunningMounts.Entry node, TreeWalk.Found found, OutputStream out) {
-    if (found.isFile() && found.size() > 0) {
-      List<TreeWalk.Found> files = byHome.computeIfAbsent(found.home(), home -> new ArrayList<>());
-      files.add(found);
-      if (files.size() == TOGETHER) {
-        printMissing(node, found.home(), out);
-      }
+  private static Map<String, @Nullable Object> missing(
+      RunningMounts.Entry node, long host, List<Long> inodes) {
+    return ControlClient.ask(
+        node, Map.of("command", "missing", "home", host, "inodes", inodes), DEADLINE);
+  }
+
+  private void found(UnreadableFiles.Unreadable one, OutputStream out) {
+    boolean isLost = one.health() == FileHealth.LOST;
+    if (isLost ? lost : away) {
+      print(one.file(), out);
+    } else if (!isLost) {
+      notListed.merge(one.host(), 1, Integer::sum);
     }
   }
 
-  private void printMissing(RunningMounts.Entry node, long home, OutputStream out) {
-    List<TreeWalk.Found> files = byHome.remove(home);
-    if (files == null) {
-      return;
-    }
-    List<Long> inodes = files.stream().map(TreeWalk.Found::inode).toList();
-    Map<String, @Nullable Object> answer =
-        ControlClient.ask(
-            node,
-            Map.of("command", "missing", "home", home, "inodes", inodes),
-            StatusCommand.DEADLINE);
+  private void print(TreeWalk.Found file, OutputStream out) {
+    byte[] path = file.path().getBytes(StandardCharsets.ISO_8859_1);
     try {
-      if (answer.get("away") instanceof String host) {
-        if (away) {
-          print(files, out);
-        } else {
-          notListed.merge(host, files.size(), Integer::sum);
-        }
-      } else if (lost && answer.get("missing") instanceof List<?> missing) {
-        Set<Object> gone = new HashSet<>(missing);
-        print(files.stream().filter(file -> gone.contains(file.inode())).toList(), out);
-      }
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  private void print(List<TreeWalk.Found> files, OutputStream out) throws IOException {
-    for (TreeWalk.Found file : files) {
-      byte[] path = file.path().getBytes(StandardCharsets.ISO_8859_1);
       out.write(terminal ? TerminalText.escapeBytes(path).getBytes(StandardCharsets.UTF_8) : path);
       out.write(nul ? 0 : '\n');
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 }

@@ -51,8 +51,7 @@ final class StatusText {
                 + " inodes"
                 + replicas(metadata)
             : "does not answer: " + metadata.get("error"));
-    trouble(out, metadata);
-    trouble(out, node);
+    troubles(status, out);
     line(
         out,
         "lent here",
@@ -109,9 +108,19 @@ final class StatusText {
         + " replicas answer";
   }
 
-  static void trouble(PrintWriter out, Map<?, ?> part) {
-    if (part.get("trouble") instanceof String text && !text.isEmpty()) {
-      line(out, "TROUBLE", text);
+  private static void troubles(Map<?, ?> status, PrintWriter out) {
+    if (!status.containsKey("trouble")) { // a node of version 0.2
+      for (String part : List.of("metadata", "node", "fabric")) {
+        if (map(status, part).get("trouble") instanceof String text && !text.isEmpty()) {
+          line(out, "TROUBLE", text);
+        }
+      }
+    }
+    for (Object element : list(status, "trouble")) {
+      if (element instanceof Map<?, ?> trouble) {
+        line(out, "TROUBLE", TopTable.problem(trouble));
+        line(out, "", "-> " + TopTable.cure(trouble));
+      }
     }
   }
 
@@ -124,14 +133,15 @@ final class StatusText {
         form, "node", "name", "state", "lends", "used", "regions", "version", "calls at", "fabric");
     for (Object element : nodes) {
       if (element instanceof Map<?, ?> node) {
+        boolean down = !Boolean.TRUE.equals(node.get("alive")); // it reports no numbers
         out.printf(
             form,
             node.get("id"),
             node.get("name"),
-            Boolean.TRUE.equals(node.get("alive")) ? "up" : "down",
-            lends(node),
-            bytes(node.get("usedBytes")),
-            node.get("regions"),
+            down ? "down" : "up",
+            down ? "-" : lends(node),
+            down ? "-" : bytes(node.get("usedBytes")),
+            down ? "-" : node.get("regions"),
             version(node.get("version")),
             node.get("rpcAddress"),
             node.get("fabric"));

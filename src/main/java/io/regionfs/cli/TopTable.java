@@ -114,17 +114,18 @@ final class TopTable {
             Sizes.format(sum(hosts, "writtenBytes")),
             count(hosts.stream().mapToDouble(host -> rate(host, "others")).sum())));
     for (Map<?, ?> trouble : maps(report, "trouble")) {
-      String host = printable(trouble.get("host"));
-      lines.add(
-          new Line(
-              "TROUBLE "
-                  + (host.isEmpty() ? "" : host + " ")
-                  + printable(trouble.get("text"))
-                  + " -> "
-                  + printable(trouble.get("cure")),
-              Style.TROUBLE));
+      lines.add(new Line("TROUBLE " + problem(trouble) + " -> " + cure(trouble), Style.TROUBLE));
     }
     plain("");
+  }
+
+  static String problem(Map<?, ?> trouble) {
+    String host = printable(trouble.get("host"));
+    return (host.isEmpty() ? "" : host + " ") + printable(trouble.get("text"));
+  }
+
+  static String cure(Map<?, ?> trouble) {
+    return printable(trouble.get("cure"));
   }
 
   private void hosts(List<Map<?, ?>> hosts) {

@@ -30,6 +30,7 @@ final class TreeWalk {
    * @param replicas on how many hosts the bytes of a file should be
    * @param stripeHosts the numbers of the hosts that have the stripes of a file, if it is striped
    * @param copyHosts the numbers of the hosts that have copies of it
+   * @param unsettled whether a file was opened for writing since its size was reported
    */
   record Found(
       String path,
@@ -42,7 +43,8 @@ final class TreeWalk {
       long links,
       long replicas,
       List<?> stripeHosts,
-      List<?> copyHosts) {
+      List<?> copyHosts,
+      boolean unsettled) {
     /** Whether a host has bytes of the file, not counting copies. */
     boolean isAt(long host) {
       return home == host || stripeHosts.contains(host);
@@ -130,7 +132,8 @@ final class TreeWalk {
               number(fields.get(8)),
               number(fields.get(9)),
               fields.get(10) instanceof List<?> hosts ? hosts : List.of(),
-              fields.size() > 11 && fields.get(11) instanceof List<?> copies ? copies : List.of());
+              fields.size() > 11 && fields.get(11) instanceof List<?> copies ? copies : List.of(),
+              fields.size() > 12 && Boolean.TRUE.equals(fields.get(12)));
       each.accept(one);
       if (one.isDirectory()) {
         left.add(new Directory(one.path, one.inode));

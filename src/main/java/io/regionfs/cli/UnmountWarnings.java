@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * because it does not ask for confirmation.
  */
 final class UnmountWarnings {
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration PATIENCE = Duration.ofSeconds(8);
 
   private UnmountWarnings() {}
 
@@ -52,9 +52,7 @@ final class UnmountWarnings {
                   ? "they lose all files"
                   : "they wait until it is mounted again with the same --state-dir and --listen"));
     }
-    long files =
-        StatusText.number(StatusText.map(status, "regions"), "own")
-            - StatusText.number(StatusText.map(status, "copies"), "copiedFiles");
+    long files = onlyHere(status);
     if (files > 0) {
       lines.add(
           files
@@ -66,6 +64,14 @@ final class UnmountWarnings {
                   : " cannot use them until it is mounted again (--drain moves them away first)"));
     }
     return lines;
+  }
+
+  private static long onlyHere(Map<?, ?> status) {
+    Map<?, ?> copies = StatusText.map(status, "copies");
+    return copies.get("onlyHere") instanceof Long files
+        ? files
+        : StatusText.number(StatusText.map(status, "regions"), "own") // a node of version 0.2
+            - StatusText.number(copies, "copiedFiles");
   }
 
   private static boolean isOther(Map<?, ?> node, @Nullable Object self) {

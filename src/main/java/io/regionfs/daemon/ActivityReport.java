@@ -9,6 +9,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.proto.Activity;
 import io.regionfs.proto.ActivityQuery;
 import io.regionfs.proto.ActivitySample;
+import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileMemory;
 import io.regionfs.proto.FileUse;
 import io.regionfs.proto.Requests;
@@ -20,13 +21,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Describes what all hosts of the cluster do, for {@code regionfs top} and the page. All rates are
- * per second. Safe for use by many threads.
+ * Describes what all hosts of the cluster do, and what is wrong with them. All rates are per
+ * second. Safe for use by many threads.
  */
 final class ActivityReport implements AutoCloseable {
   private static final Duration FRESH = Duration.ofSeconds(5);
@@ -35,9 +35,6 @@ final class ActivityReport implements AutoCloseable {
   private final KnownPeers peers;
   private final Troubles troubles;
   private final RenewedValue<Map<String, @Nullable Object>> metadata;
-
-  /** What the nodes answered last, to say what is missing if they are down. */
-  private final Map<NodeId, Activity> seen = new ConcurrentHashMap<>();
 
   /**
    * @param cluster closed with this object
@@ -82,8 +79,37 @@ final class ActivityReport implements AutoCloseable {
     report.put("hosts", hosts.stream().map(ActivityReport::host).toList());
     report.put("files", busiest(hosts, files));
     report.put("metadata", service);
-    report.put("trouble", troubles.of(hosts, seen, service));
+    health(hosts, service, List.of()).addTo(report);
     return report;
+  }
+
+  /** Asks the metadata service and all living nodes what is wrong. */
+  ClusterHealth health() {
+    return health(metadata.get(), List.of());
+  }
+
+  /**
+   * @param service the report on the metadata service
+   * @param counted the hosts for which {@link HurtFiles#onlyAt} is needed
+   */
+  ClusterHealth health(Map<String, @Nullable Object> service, List<NodeId> counted) {
+    List<ClusterNode> nodes = isReachable(service) ? peers.freshNodes() : peers.lastNodes();
+    return health(cluster.ask(nodes, ActivityQuery.getDefaultInstance()), service, counted);
+  }
+
+  private ClusterHealth health(
+      List<ClusterActivity.Host> hosts,
+      Map<String, @Nullable Object> service,
+      List<NodeId> counted) {
+    List<NodeId> asked = new ArrayList<>(counted);
+    asked.addAll(HurtFiles.suspects(hosts));
+    FileGroups groups = isReachable(service) ? peers.fileCounts(asked) : null;
+    HurtFiles files = groups == null ? null : new HurtFiles(hosts, groups);
+    return new ClusterHealth(troubles.of(hosts, files, service), files);
+  }
+
+  private static boolean isReachable(Map<String, @Nullable Object> service) {
+    return Boolean.TRUE.equals(service.get("reachable"));
   }
 
   /** Asks all living nodes for the reads and writes of their programs in the last second. */
@@ -112,13 +138,7 @@ final class ActivityReport implements AutoCloseable {
   }
 
   private List<ClusterActivity.Host> ask(ActivityQuery query) {
-    List<ClusterActivity.Host> hosts = cluster.ask(peers.nodes(), query);
-    for (ClusterActivity.Host host : hosts) {
-      if (host.activity() != null) {
-        seen.put(host.node().id(), host.activity());
-      }
-    }
-    return hosts;
+    return cluster.ask(peers.nodes(), query);
   }
 
   private static int number(

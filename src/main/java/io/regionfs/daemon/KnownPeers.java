@@ -1,11 +1,14 @@
 package io.regionfs.daemon;
 
 import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.Metadata;
+import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.FileGroups;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The nodes of the cluster as the metadata service listed them last. Safe for use by many threads.
@@ -13,7 +16,7 @@ import java.util.List;
 final class KnownPeers {
   private static final Duration FRESH = Duration.ofSeconds(2);
 
-  private final Metadata impatient;
+  private final MetadataClient impatient;
   private final RenewedValue<Listing> listing;
   private volatile List<ClusterNode> last = List.of();
 
@@ -22,7 +25,7 @@ final class KnownPeers {
   /**
    * @param impatient a client that fails soon instead of waiting until the service answers
    */
-  KnownPeers(Metadata impatient) {
+  KnownPeers(MetadataClient impatient) {
     this.impatient = impatient;
     this.listing =
         new RenewedValue<>(
@@ -41,6 +44,25 @@ final class KnownPeers {
   /** The last known ones if the service is silent. */
   List<ClusterNode> nodes() {
     return listing.get().nodes;
+  }
+
+  /** As {@link #nodes}, but asks the service now. */
+  List<ClusterNode> freshNodes() {
+    return ask().nodes;
+  }
+
+  /** As {@link #nodes}, but never waits. */
+  List<ClusterNode> lastNodes() {
+    return last;
+  }
+
+  /** As {@link MetadataClient#fileCounts}; null if the service does not answer this. */
+  @Nullable FileGroups fileCounts(List<NodeId> nodes) {
+    try {
+      return impatient.fileCounts(nodes);
+    } catch (FsException e) {
+      return null;
+    }
   }
 
   boolean isServiceReachable() {

@@ -48,6 +48,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -89,8 +90,8 @@ public final class Node implements ServingProcess {
   private @Nullable Membership membership;
   private String name = "";
   private String remark = "";
+  private String lostMemory = "";
   private String openPorts = "";
-  private volatile @Nullable CopyKeeper copyKeeper;
   private @Nullable EmbeddedMetadata embedded;
   private @Nullable FuseMount mount;
   private @Nullable DiskCopy diskCopy;
@@ -162,8 +163,9 @@ public final class Node implements ServingProcess {
         lifetimes.add(
             "memory directory",
             LentDirectory.prepare(options, joined.clusterId(), state, running, selection.limits()));
+    lostMemory = lostMemory(directory);
     remark =
-        Stream.of(selection.warning(), lostMemory(directory), directory.remark(), copy.remark())
+        Stream.of(selection.warning(), directory.remark(), copy.remark())
             .filter(text -> !text.isEmpty())
             .collect(Collectors.joining("; "));
     copy.memoryChanges(directory.options(), joined.clusterId());
@@ -201,7 +203,7 @@ public final class Node implements ServingProcess {
             "regions of copies",
             new RemoteRegions(
                 metadata, fabric, transport, new RemoteOptions(COPY_TIMEOUT, COPY_TIMEOUT)));
-    copyKeeper = lifetimes.add("copies", new CopyKeeper(lent, copies, homes));
+    lifetimes.add("copies", new CopyKeeper(lent, copies, homes));
     lent.settleMoves(homes);
     lifetimes.add("membership", joined);
     // The service has to know a file that has copies.
@@ -235,20 +237,26 @@ public final class Node implements ServingProcess {
     fileSystem.resumeOpens(lent.stillUsed(), lent::isUsedByKernel);
     RunningMounts.Entry entry = entry(running, directory);
     NodeMetrics metrics = new NodeMetrics(registry);
-    metrics.observe(name, joined, this::trouble);
+    metrics.observe(name, joined);
     metrics.observe(mounted);
     metrics.observe(lent, remote.traffic());
     KnownPeers peers = new KnownPeers(impatient);
     metrics.observe(metadata, peers);
-    dispatcher.connectActivity(
+    NodeActivity own =
         lifetimes.add(
-            "activity", new NodeActivity(mounted, lent, remote.traffic(), this::trouble)));
+            "activity", new NodeActivity(mounted, lent, remote.traffic(), () -> trouble(fabric)));
+    dispatcher.connectActivity(own);
+    var unused = peers.freshNodes(); // status needs a list also while the service is away
     MetadataReport service = new MetadataReport(transport, replicas, impatient);
     ActivityReport activity =
         lifetimes.add(
             "activity of all nodes",
             new ActivityReport(
-                new ClusterActivity(transport), peers, service, Addresses.text(replicas.get(0))));
+                new ClusterActivity(transport, Map.of(joined.node(), own)),
+                peers,
+                service,
+                Addresses.text(replicas.get(0))));
+    metrics.observeHealth(activity::health);
     if (options.page() != null) {
       PageData data = lifetimes.add("data of the page", new PageData(activity));
       lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName()));
@@ -257,7 +265,7 @@ public final class Node implements ServingProcess {
         new StatusReport(
             entry,
             name,
-            this::trouble,
+            activity,
             secret,
             joined,
             ports,
@@ -560,18 +568,16 @@ public final class Node implements ServingProcess {
         readOnlyHost() ? 0 : directory.options().budgetBytes());
   }
 
-  /** What the user should know of now; empty: nothing. */
-  private String trouble() {
-    CopyKeeper copies = copyKeeper;
-    boolean uncopied = copies != null && copies.uncopiedRegionCount() > 0;
-    return Stream.of(remark, uncopied ? "files have fewer copies than asked for" : "")
+  /** What only this process knows to be wrong; empty: nothing. */
+  private String trouble(Fabric fabric) {
+    return Stream.of(remark, fabric.trouble())
         .filter(text -> !text.isEmpty())
         .collect(Collectors.joining("; "));
   }
 
   @Override
   public String remark() {
-    return Stream.of(remark, openPorts, WebPage.warning(options.page()))
+    return Stream.of(lostMemory, remark, openPorts, WebPage.warning(options.page()))
         .filter(text -> !text.isEmpty())
         .collect(Collectors.joining("; "));
   }

@@ -16,17 +16,19 @@ import io.regionfs.fuse.activity.Latencies;
 import io.regionfs.fuse.activity.RequestCounts;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.FileHealth;
 import io.regionfs.region.LentMemory;
 import io.regionfs.region.LentStatus;
+import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
+import org.jspecify.annotations.Nullable;
 
-/**
- * The metrics of a node, {@code regionfs_…}. All values exist anyway; they are read when Prometheus
- * asks.
- */
+/** The metrics of a node, {@code regionfs_…}. They are read when Prometheus asks. */
 final class NodeMetrics {
   private static final String PREFIX = "regionfs.";
+  private static final Duration HEALTH_FRESH = Duration.ofMillis(500);
   private static final double MICROS = 1e6;
   private static final double[] BOUNDS = bounds();
 
@@ -45,13 +47,8 @@ final class NodeMetrics {
     return bounds;
   }
 
-  /**
-   * @param trouble what {@code status} shows as trouble; empty: none
-   */
-  void observe(String name, Membership joined, Supplier<String> trouble) {
+  void observe(String name, Membership joined) {
     gauge("node", "1, with the name and number of the node", joined, j -> 1, tags(name, joined));
-    gauge(
-        "trouble", "1 if 'regionfs status' shows trouble", trouble, t -> t.get().isEmpty() ? 0 : 1);
     counter(
         "lease.renewals.missed",
         "Renewals of the node's lease that were not answered in time",
@@ -59,6 +56,32 @@ final class NodeMetrics {
         Membership::missedRenewals);
     counter(
         "lease.losses", "How often the node's lease had run out", joined, Membership::lostLeases);
+  }
+
+  /**
+   * @param source asks the whole cluster, once for all metrics of a scrape
+   */
+  void observeHealth(Supplier<ClusterHealth> source) {
+    RenewedValue<ClusterHealth> health =
+        new RenewedValue<>(
+            source, HEALTH_FRESH, System::nanoTime, task -> DaemonThreads.start(task, "health"));
+    gauge(
+        "trouble",
+        "1 if 'regionfs status' shows trouble",
+        health,
+        h -> h.get().troubles().isEmpty() ? 0 : 1);
+    ClusterHealth.COUNTED.forEach(
+        (state, kind) ->
+            gauge(
+                "hurt.files",
+                "Files of the cluster that lack a copy, wait for a host, or are lost",
+                health,
+                h -> total(h.get().files(), kind),
+                Tags.of("state", state)));
+  }
+
+  private static double total(@Nullable HurtFiles files, FileHealth kind) {
+    return files == null ? Double.NaN : files.total(kind);
   }
 
   private static Tags tags(String name, Membership joined) {

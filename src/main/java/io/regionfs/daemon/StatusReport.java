@@ -10,8 +10,10 @@ import io.regionfs.region.HomeHandler;
 import io.regionfs.region.LentMemory;
 import io.regionfs.region.LentStatus;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 final class StatusReport {
   private final RunningMounts.Entry entry;
   private final String name;
-  private final Supplier<String> trouble;
+  private final ActivityReport cluster;
   private final ClusterSecret secret;
   private final Ports ports;
   private final Membership membership;
@@ -34,13 +36,12 @@ final class StatusReport {
 
   /**
    * @param passThrough describes how files whose home is this node are served, for display
-   * @param trouble a message for the user; empty: none
    * @param secret what other hosts must know to connect
    */
   StatusReport(
       RunningMounts.Entry entry,
       String name,
-      Supplier<String> trouble,
+      ActivityReport cluster,
       ClusterSecret secret,
       Membership membership,
       Ports ports,
@@ -52,7 +53,7 @@ final class StatusReport {
       FuseMount mount) {
     this.entry = entry;
     this.name = name;
-    this.trouble = trouble;
+    this.cluster = cluster;
     this.secret = secret;
     this.ports = ports;
     this.membership = membership;
@@ -67,21 +68,44 @@ final class StatusReport {
   Map<String, @Nullable Object> now() {
     Map<String, @Nullable Object> status = new LinkedHashMap<>();
     LentStatus memory = lent.status();
-    status.put("node", node());
+    Map<String, @Nullable Object> node = node();
+    status.put("node", node);
     status.put("fabric", fabric.now());
     Map<String, @Nullable Object> capacity = new LinkedHashMap<>();
     capacity.put("ownBytes", entry.lentBytes());
     capacity.put("ownUsedBytes", memory.allocatedBytes());
     status.put("capacity", capacity);
     status.put("regions", regions(memory));
-    status.put("copies", copies());
+    Map<String, @Nullable Object> copies = copies();
+    status.put("copies", copies);
     status.put("homeCalls", homeCalls());
     Map<String, @Nullable Object> service = new LinkedHashMap<>();
     service.put("clusterId", membership.clusterId());
     service.put("embedded", entry.ownsCluster());
     metadata.addTo(service, status, capacity);
     status.put("metadata", service);
+    ClusterHealth health = cluster.health(service, List.of(membership.node()));
+    health.addTo(status);
+    node.put("trouble", ownTrouble(health));
+    copies.put("onlyHere", onlyHere(health));
     return status;
+  }
+
+  private String ownTrouble(ClusterHealth health) {
+    return health.troubles().stream()
+        .filter(trouble -> trouble.host().equals(name))
+        .map(Troubles.Trouble::text)
+        .collect(Collectors.joining("; "));
+  }
+
+  /**
+   * How many files cannot be read without this host. Only the home knows the newest files of its
+   * delegated directories, and only the cluster knows the copies here that have lost their home.
+   */
+  private long onlyHere(ClusterHealth health) {
+    int own = lent.status().regions() - lent.keeper().copiedRegionCount();
+    HurtFiles files = health.files();
+    return Math.max(own, files == null ? 0 : files.onlyAt(membership.node()));
   }
 
   private Map<String, @Nullable Object> copies() {
@@ -110,7 +134,6 @@ final class StatusReport {
     node.put("fuseThreads", mount.threads());
     node.put("transport", mount.transport().toString());
     node.put("filesAtHome", passThrough.get());
-    node.put("trouble", trouble.get());
     return node;
   }
 

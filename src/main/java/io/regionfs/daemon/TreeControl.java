@@ -84,10 +84,11 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
         attributes.getLinks(),
         Math.max(1, attributes.getReplicas()),
         attributes.getStripeHostsList(),
-        attributes.getCopiesList());
+        attributes.getCopiesList(),
+        attributes.getAtHome());
   }
 
-  /** Asks a home which of these files it does not have. If it does not answer, it is away. */
+  /** Asks a host which of these files it has lost. If it does not answer, it is away. */
   Map<String, @Nullable Object> missing(Map<String, @Nullable Object> request) {
     if (!(request.get("home") instanceof Long number)) {
       throw new CommandException("a home is missing");
@@ -97,21 +98,62 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
     if (!home.alive()) {
       return Map.of("missing", List.of(), "away", home.name());
     }
-    HomeCall call =
-        HomeCall.newBuilder().setFindMissing(InodeList.newBuilder().addAllInodes(files)).build();
     try (RpcClient client = transport.client(home.rpc())) {
-      Reply reply =
-          client.call(Request.newBuilder().setClientId(1).setHome(call).build(), DEADLINE);
-      if (reply.getErrno() != 0) {
-        throw new CommandException(home.name() + " refuses to look: " + reply.getDetail());
-      }
-      return Map.of("missing", reply.getHome().getMissing().getInodesList());
+      return Map.of("missing", lost(client, home, files));
     } catch (RpcException e) {
       LOG.debug("{} does not answer", home.name(), e);
       return Map.of("missing", List.of(), "away", home.name());
     } catch (InterruptedException e) {
       throw new CommandException("the node is being unmounted", e);
     }
+  }
+
+  /**
+   * Users remove what this returns. So a file is left out if it has moved since it was listed, or
+   * is just being created.
+   */
+  private List<Long> lost(RpcClient client, ClusterNode host, List<Long> files)
+      throws RpcException, InterruptedException {
+    List<Long> written = new ArrayList<>();
+    List<Long> maybeUnwritten = new ArrayList<>();
+    for (long inode : findMissing(client, host, files, false)) {
+      try {
+        var file = metadata.attributes(new InodeId(inode));
+        List<NodeId> copies = file.copies().hosts();
+        if (file.isAt(host.id()) || copies.contains(host.id())) {
+          if (file.size() > 0 || !copies.isEmpty()) {
+            written.add(inode);
+          } else if (file.atHome()) {
+            maybeUnwritten.add(inode);
+          }
+        }
+      } catch (FsException e) {
+        if (e.errno() != Errno.ENOENT) {
+          throw e;
+        }
+      }
+    }
+    List<Long> lost = new ArrayList<>(findMissing(client, host, written, false));
+    lost.addAll(findMissing(client, host, maybeUnwritten, true));
+    return lost;
+  }
+
+  private static List<Long> findMissing(
+      RpcClient client, ClusterNode host, List<Long> files, boolean maybeUnwritten)
+      throws RpcException, InterruptedException {
+    if (files.isEmpty()) {
+      return files;
+    }
+    HomeCall call =
+        HomeCall.newBuilder()
+            .setFindMissing(InodeList.newBuilder().addAllInodes(files))
+            .setMaybeUnwritten(maybeUnwritten)
+            .build();
+    Reply reply = client.call(Request.newBuilder().setClientId(1).setHome(call).build(), DEADLINE);
+    if (reply.getErrno() != 0) {
+      throw new CommandException(host.name() + " refuses to look: " + reply.getDetail());
+    }
+    return reply.getHome().getMissing().getInodesList();
   }
 
   /** All hosts, also those that are away. */

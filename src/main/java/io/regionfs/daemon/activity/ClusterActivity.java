@@ -10,6 +10,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
+import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.DaemonThreads;
 import java.net.InetSocketAddress;
@@ -21,9 +22,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +40,7 @@ public final class ClusterActivity implements AutoCloseable {
   private static final int THREADS = 16;
 
   private final RpcTransport transport;
+  private final Map<NodeId, RpcHandler> local;
   private final ThreadPoolExecutor threads;
 
   @GuardedBy("this")
@@ -54,6 +58,14 @@ public final class ClusterActivity implements AutoCloseable {
 
   /** The caller closes the transport, after this object. */
   public ClusterActivity(RpcTransport transport) {
+    this(transport, Map.of());
+  }
+
+  /**
+   * @param local the node of this process. It is asked without the device, which may have failed
+   */
+  public ClusterActivity(RpcTransport transport, Map<NodeId, RpcHandler> local) {
+    this.local = local;
     this.transport = transport;
     threads =
         new ThreadPoolExecutor(
@@ -83,7 +95,7 @@ public final class ClusterActivity implements AutoCloseable {
 
   private Host ask(ClusterNode node, Request request) {
     try {
-      Reply reply = client(node).call(request, DEADLINE);
+      Reply reply = call(node, request);
       if (reply.getErrno() == 0) {
         return new Host(node, reply.getActivity(), "");
       }
@@ -95,10 +107,23 @@ public final class ClusterActivity implements AutoCloseable {
               : reply.getDetail());
     } catch (RpcException e) {
       return new Host(node, null, "does not answer: " + e.getMessage());
+    } catch (ExecutionException | TimeoutException e) {
+      return new Host(node, null, "does not answer");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return new Host(node, null, "interrupted");
     }
+  }
+
+  private Reply call(ClusterNode node, Request request)
+      throws RpcException, InterruptedException, ExecutionException, TimeoutException {
+    RpcHandler here = local.get(node.id());
+    if (here == null) {
+      return client(node).call(request, DEADLINE);
+    }
+    CompletableFuture<Reply> reply = new CompletableFuture<>();
+    here.handle(request, reply::complete);
+    return reply.get(DEADLINE.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   @SuppressWarnings("MustBeClosedChecker") // closeOthers closes it
@@ -110,7 +135,12 @@ public final class ClusterActivity implements AutoCloseable {
     if (known != null) {
       known.client.close();
     }
-    Peer made = new Peer(node.rpc(), transport.client(node.rpc()));
+    Peer made =
+        new Peer(
+            node.rpc(),
+            node.readOnly()
+                ? transport.clientOfReadOnlyHost(node.rpc())
+                : transport.client(node.rpc()));
     peers.put(node.id(), made);
     return made.client;
   }

@@ -124,6 +124,8 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         .setFiles(memory.regions())
         .setPassthroughFiles(mount.passedFiles())
         .setTrouble(trouble.get())
+        .addAllLost(lent.keeper().inventory().lost())
+        .setUncopiedFiles(lent.keeper().uncopiedRegionCount())
         .addAllBusiest(busiest(files))
         .addAllLargest(files == 0 ? List.of() : largest(files))
         .addAllHistory(log.history(query.getHistorySeconds(), System.nanoTime()))

@@ -1,0 +1,67 @@
+package io.regionfs.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.proto.FileType;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+class UnreadableFilesTest {
+  private static final long WELL = 1;
+  private static final long EMPTIED = 2;
+  private static final long DOWN = 3;
+
+  private final List<String> found = new ArrayList<>();
+  private final UnreadableFiles files =
+      new UnreadableFiles(
+          UnreadableFilesTest::missing,
+          one -> found.add((one.file().path() + ": " + one.health() + " " + one.host()).strip()));
+  private long inode;
+
+  private static Map<String, @Nullable Object> missing(long host, List<Long> inodes) {
+    return host == DOWN
+        ? Map.of("missing", List.of(), "away", "c")
+        : Map.of("missing", host == EMPTIED ? inodes : List.of());
+  }
+
+  private void file(String path, long size, boolean unsettled, long home, Long... copies) {
+    int type = FileType.FILE_TYPE_FILE_VALUE;
+    files.consider(
+        new TreeWalk.Found(
+            path,
+            ++inode,
+            type,
+            0,
+            home,
+            size,
+            0,
+            1,
+            copies.length + 1,
+            List.of(),
+            List.of(copies),
+            unsettled));
+  }
+
+  @Test
+  void aFileWithACopyThatCanBeReadIsNotListed() {
+    file("well", 1, false, WELL, DOWN);
+    file("lost", 1, false, EMPTIED);
+    file("away", 1, false, DOWN);
+    file("copy of lost", 1, false, EMPTIED, WELL);
+    file("copy of away", 1, false, DOWN, WELL);
+    file("copy is away", 1, false, EMPTIED, DOWN);
+    files.finish();
+    assertThat(found).containsExactly("lost: LOST", "away: AWAY c", "copy is away: AWAY c");
+  }
+
+  @Test
+  void aFileThatWasOpenForWritingIsListedWhateverItsSize() {
+    file("empty", 0, false, EMPTIED);
+    file("being written", 0, true, EMPTIED);
+    files.finish();
+    assertThat(found).containsExactly("being written: LOST");
+  }
+}
