@@ -100,12 +100,20 @@ static int query_port(struct ibv_context *verbs, jint port, struct ibv_port_attr
     return error_of(api.ibv_query_port(verbs, (uint8_t)port, (struct _compat_ibv_port_attr *)out));
 }
 
-/* Paging on demand, if the device tells of it. */
-static struct ibv_odp_caps paging(struct ibv_context *verbs) {
+/* Soft-RoCE (rxe_param.h). A device can have any name, so its name does not tell. */
+#define RXE_VENDOR 0xffffff
+
+/*
+ * Paging on demand, if the device tells of it and it can be used. Soft-RoCE looks for a page at the device's address
+ * instead of the process's (rxe_odp.c), and ours differ: the kernel would index its table of pages out of bounds.
+ */
+static struct ibv_odp_caps paging(const struct context *context) {
+    struct ibv_context *verbs = context->verbs;
     struct ibv_device_attr_ex limits;
     memset(&limits, 0, sizeof limits);
     struct verbs_context *extended = verbs_get_ctx_op(verbs, query_device_ex);
-    if (!extended || extended->query_device_ex(verbs, NULL, &limits, sizeof limits) != 0) {
+    if (context->limits.vendor_id == RXE_VENDOR || !extended
+        || extended->query_device_ex(verbs, NULL, &limits, sizeof limits) != 0) {
         memset(&limits, 0, sizeof limits);
     }
     return limits.odp_caps;
@@ -131,7 +139,7 @@ OURS(void, queryDevice)(JNIEnv *env, jclass self, jlong handle, jint port_number
         throw_errno(env, call, error, NULL);
     } else {
         const struct ibv_device_attr *device = &context->limits;
-        struct ibv_odp_caps odp = paging(context->verbs);
+        struct ibv_odp_caps odp = paging(context);
         int64_t values[ATTRIBUTES] = {
             [MAX_MR] = device->max_mr,
             [MAX_MR_SIZE] = device->max_mr_size > INT64_MAX ? INT64_MAX : (int64_t)device->max_mr_size,
@@ -166,7 +174,7 @@ DISNI(jint, queryOdpSupport)(JNIEnv *env, jobject self, jlong handle) {
     if (!context) {
         return -1;
     }
-    jint caps = (jint)paging(context->verbs).general_caps;
+    jint caps = (jint)paging(context).general_caps;
     done(handle);
     return caps;
 }

@@ -340,6 +340,19 @@ static void learn_anew(const struct session *session, char digit) {
     nothing_thrown("getContext");
 }
 
+static void soft_roce_never_pages_on_demand(const struct session *session) {
+    int64_t attributes[24];
+    enum { ODP_CAPS = 12 };
+    fake_vendor = 0xffffff;
+    learn_anew(session, '1');
+    OURS(queryDevice, session->context, 1, (jlong)(uintptr_t)attributes);
+    CHECK(attributes[ODP_CAPS] == 0 && DISNI(queryOdpSupport, session->context) == 0);
+    fake_vendor = 0;
+    learn_anew(session, '0');
+    OURS(queryDevice, session->context, 1, (jlong)(uintptr_t)attributes);
+    CHECK(attributes[ODP_CAPS] == 1);
+}
+
 static void some_drivers_ignore_the_address(const struct session *session) {
     CHECK(OURS(takesAddresses, session->context));
     fake_vendor = 0x626d74;
@@ -389,6 +402,7 @@ void test_data(void) {
     a_lost_packet_and_a_missing_page_cost_little(&session);
     requests_keep_all_they_say(&session);
     the_device_tells_its_limits(&session);
+    soft_roce_never_pages_on_demand(&session);
     some_drivers_ignore_the_address(&session);
     a_queue_pair_that_tells_of_inline_bytes_spares_the_search(&session);
     the_device_speaks_unasked(&session);
