@@ -122,6 +122,14 @@ public final class ClientProof {
     return payload;
   }
 
+  /**
+   * Whether the private data of a rejection comes from a server. If nobody listens, the kernel
+   * rejects the request. On InfiniBand and RoCE, that rejection has private data too: 148 zeros.
+   */
+  public static boolean isAnswer(byte[] message) {
+    return Proofs.kindOf(message) != 0;
+  }
+
   /** Why a server has refused, and what to do; empty if the message is no refusal. */
   public static String refusal(byte[] message) {
     return Proofs.kindOf(message) == Proofs.REFUSAL ? Refusal.in(message).toClient() : "";

@@ -49,7 +49,8 @@ public final class ChallengeRequest implements AutoCloseable {
    *
    * @param source the local address, which determines the device; null: chosen by the route
    * @param until of System.nanoTime
-   * @throws IOException if the server cannot be reached, or has no secret
+   * @throws ConnectException if the server cannot be reached, or nobody listens
+   * @throws RefusedException if the server has no secret
    */
   public static byte[] send(
       @Nullable InetSocketAddress source, InetSocketAddress server, long until)
@@ -72,7 +73,7 @@ public final class ChallengeRequest implements AutoCloseable {
     makeQueuePair(id);
     PrivateData.connect(id, new RdmaConnParam(), ClientProof.hello());
     byte[] answer = await(events, EventType.RDMA_CM_EVENT_REJECTED, until);
-    if (answer.length == 0) {
+    if (!ClientProof.isAnswer(answer)) {
       throw new NobodyListensException();
     }
     return answer;

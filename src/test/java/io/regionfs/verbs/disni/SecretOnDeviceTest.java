@@ -24,6 +24,7 @@ import io.regionfs.verbs.FabricListener;
 import io.regionfs.verbs.RegisteredMemory;
 import io.regionfs.verbs.TransferException;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import org.junit.jupiter.api.BeforeAll;
@@ -96,6 +97,20 @@ class SecretOnDeviceTest {
     try (Fabric open = fabric(ClusterSecret.none());
         FabricListener listener = open.listen(anyPort)) {
       refuses(listener, secret, "it has no secret");
+    }
+  }
+
+  @Test
+  void aPortWithoutAListenerIsNoRefusal() throws Exception {
+    try (Fabric home = fabric(secret);
+        Fabric borrower = fabric(secret)) {
+      InetSocketAddress unused;
+      try (FabricListener listener = home.listen(anyPort)) {
+        unused = listener.address();
+      }
+      assertThatThrownBy(() -> borrower.connect(unused, LONG).close())
+          .hasCauseInstanceOf(ConnectException.class)
+          .hasMessageNotContaining("secret");
     }
   }
 
