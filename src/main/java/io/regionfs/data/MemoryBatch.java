@@ -268,7 +268,12 @@ public final class MemoryBatch {
         device.clear();
       }
       long local = addresses[operation] + (position - offsets[operation]);
-      post(operation, local, entry.addressOf(position), entry.key(), (int) (stop - position));
+      int length = (int) (stop - position);
+      if (kinds[operation] == Kind.WRITE && position > offsets[operation]) {
+        device.writePart(local, keys[operation], entry.addressOf(position), entry.key(), length);
+      } else {
+        post(operation, local, entry.addressOf(position), entry.key(), length);
+      }
       position = stop;
     }
   }

@@ -63,6 +63,9 @@ final class Transfer implements AutoCloseable {
   private final Batch batch;
   private final long scratch;
 
+  /** The size of the batch after its last write of data. */
+  private int storedTo;
+
   @MustBeClosed
   private Transfer(Source source, RemoteRegionState region) {
     this.source = source;
@@ -88,6 +91,7 @@ final class Transfer implements AutoCloseable {
   /** Begins a new batch. */
   void clear() {
     batch.clear();
+    storedTo = 0;
   }
 
   /** Adds a read of the slot to the batch. Afterwards, {@link #slotRead} evaluates it. */
@@ -302,8 +306,9 @@ final class Transfer implements AutoCloseable {
   }
 
   /**
-   * Adds writes of local memory to a range that the map covers completely. If the batch becomes
-   * full, this method executes it and begins a new one.
+   * Adds writes of local memory to a range that the map covers completely. They have no order among
+   * themselves, nor with those of the call before, unless another operation is in between. If the
+   * batch becomes full, this method executes it and begins a new one.
    */
   void store(ExposureMap map, long from, long to, Local local)
       throws TransferException, InterruptedException {
@@ -313,12 +318,14 @@ final class Transfer implements AutoCloseable {
       Entry entry = map.get(index);
       long end = Math.min(to, entry.end());
       makeRoom(to - from);
-      batch.write(
-          local.address + (position - from),
-          local.key,
-          entry.addressOf(position),
-          entry.key(),
-          (int) (end - position));
+      long part = local.address + (position - from);
+      int length = (int) (end - position);
+      if (batch.size() == storedTo) {
+        batch.writePart(part, local.key, entry.addressOf(position), entry.key(), length);
+      } else {
+        batch.write(part, local.key, entry.addressOf(position), entry.key(), length);
+      }
+      storedTo = batch.size();
       position = end;
     }
   }

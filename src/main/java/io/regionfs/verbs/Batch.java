@@ -20,8 +20,17 @@ public interface Batch {
   /** Copies from the peer's memory to this host's. */
   void read(long localAddress, int localKey, long remoteAddress, int remoteKey, int length);
 
-  /** Copies from this host's memory to the peer's. */
+  /**
+   * Copies from this host's memory to the peer's. On iWARP, a write that directly follows another
+   * one costs a round trip, because the device does not keep writes in order by itself.
+   */
   void write(long localAddress, int localKey, long remoteAddress, int remoteKey, int length);
+
+  /**
+   * As {@link #write}, for another part of the same data as the write before. The parts must not
+   * overlap. They may take effect in any order among themselves, so they cost no round trip.
+   */
+  void writePart(long localAddress, int localKey, long remoteAddress, int remoteKey, int length);
 
   /**
    * Replaces the 8 bytes at an aligned remote address if they equal {@code expected}, and stores

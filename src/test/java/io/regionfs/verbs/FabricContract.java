@@ -151,6 +151,21 @@ public abstract class FabricContract {
   }
 
   @Test
+  void theLastWriteOfAFullBatchWins() throws Exception {
+    try (Connection connection = connect()) {
+      Batch batch = connection.newBatch();
+      for (int i = 0; i < Batch.MAX_OPERATIONS; i++) {
+        // Each source crosses a page boundary, for which some devices need two requests.
+        long source = (local.address() & -4096) + 4096L * (i + 2) - 4;
+        Memory.putLong(source, -i);
+        batch.write(source, local.localKey(), remote.remoteAddress(), remote.remoteKey(), 8);
+      }
+      connection.execute(batch, LONG);
+      assertThat(Memory.getLongVolatile(remote.address())).isEqualTo(1 - Batch.MAX_OPERATIONS);
+    }
+  }
+
+  @Test
   void whatIsWrittenArrivesAndIsReadBack() throws Exception {
     try (Connection connection = connect()) {
       Batch batch = connection.newBatch();

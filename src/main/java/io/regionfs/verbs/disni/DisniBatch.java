@@ -9,12 +9,26 @@ import org.jspecify.annotations.Nullable;
  * A batch, stored in plain arrays. Its owner fills it. While it is in flight, only the thread that
  * handles its end changes it: it sets {@link #state}, and after a failure {@link #reason} and
  * {@link #detail}.
+ *
+ * <p>This class makes operations take effect in order, where devices do not:
+ *
+ * <ul>
+ *   <li>On all transports, a write or atomic may overtake an earlier read or atomic. So it is
+ *       fenced: the device starts it when those are complete.
+ *   <li>On iWARP, the peer may place writes in any order, and a write completes before it is placed
+ *       (RFC 5040, 5.5). But the peer answers a read only after all earlier writes are placed. So a
+ *       read of one byte follows each write that another write follows, and the write that ends a
+ *       batch. The fence makes the next write wait for that read.
+ * </ul>
  */
 final class DisniBatch implements Batch {
-  private static final int SHAPE_BITS = 3;
+  private static final int SHAPE_BITS = 2;
 
-  /** Includes the additional request of {@link #readBehind}. */
-  static final int CAPACITY = MAX_OPERATIONS + 1;
+  /** Most work requests of a batch: on iWARP, a read may follow each operation. */
+  static final int CAPACITY = 2 * MAX_OPERATIONS;
+
+  /** A byte of local registered memory that receives the reads behind writes. Nobody reads it. */
+  record Sink(long address, int key) {}
 
   /** The device has none of its requests. */
   static final int IDLE = 0;
@@ -39,8 +53,7 @@ final class DisniBatch implements Batch {
 
   final long[] swap = new long[CAPACITY];
 
-  /** Marks each write after a read or atomic. Without a fence, the write could overtake it. */
-  private final boolean[] fenced = new boolean[MAX_OPERATIONS];
+  private final boolean[] fenced = new boolean[CAPACITY];
 
   volatile int state = IDLE;
   Reason reason = Reason.DISCONNECTED;
@@ -59,39 +72,49 @@ final class DisniBatch implements Batch {
   boolean wasInterrupted;
 
   private final boolean hasAtomics;
-  private int size;
+  private final @Nullable Sink sink;
+  private int operations;
+  private int requests;
   private long shape;
   private boolean hasRead;
   private boolean isReadBehind;
 
   /**
    * @param hasAtomics whether the device that carries out the batch has atomics
+   * @param sink null if the transport places writes in order, and before they complete
    */
-  DisniBatch(boolean hasAtomics) {
+  DisniBatch(boolean hasAtomics, @Nullable Sink sink) {
     this.hasAtomics = hasAtomics;
+    this.sink = sink;
   }
 
   @Override
   public void clear() {
     requireIdle();
-    size = 0;
+    operations = 0;
+    requests = 0;
     shape = 0;
     hasRead = false;
   }
 
   @Override
   public int size() {
-    return size;
+    return operations;
+  }
+
+  /** The number of work requests: the operations, and the reads behind writes. */
+  int requests() {
+    return requests;
   }
 
   /** The send flags of a request. Only the last request is signalled. */
   int flags(int i) {
-    int flags = i == size - 1 ? IbvSendWR.IBV_SEND_SIGNALED : 0;
+    int flags = i == requests - 1 ? IbvSendWR.IBV_SEND_SIGNALED : 0;
     return fenced[i] ? flags | IbvSendWR.IBV_SEND_FENCE : flags;
   }
 
   /**
-   * The sequence of opcodes, packed into one number. Batches with the same shape and size can use
+   * The sequence of opcodes, packed into one number. Batches with the same shape and length can use
    * the same prepared {@link WorkChain}.
    */
   long shape() {
@@ -104,36 +127,49 @@ final class DisniBatch implements Batch {
     add(IbvSendWR.IBV_WR_RDMA_READ, localAddress, localKey, remoteAddress, remoteKey, length);
   }
 
-  boolean endsWithWrite() {
-    return size > 0 && opcode[size - 1] == IbvSendWR.IBV_WR_RDMA_WRITE;
-  }
-
   /**
-   * Appends a read of 8 bytes, even to a full batch. {@link #dropBehind} removes it, if there is
-   * one.
+   * Called before the batch is posted. Afterwards, it completes only when its writes are placed.
    */
-  void readBehind(long localAddress, int localKey, long remoteAddress, int remoteKey) {
-    isReadBehind = true;
-    put(
-        size,
-        IbvSendWR.IBV_WR_RDMA_READ,
-        localAddress,
-        localKey,
-        remoteAddress,
-        remoteKey,
-        Long.BYTES);
+  void seal() {
+    isReadBehind = readBehindWrite();
   }
 
-  void dropBehind() {
+  /** Undoes {@link #seal}, so that more operations can be added. */
+  void unseal() {
     if (isReadBehind) {
       isReadBehind = false;
-      size--;
+      requests--;
       shape >>>= SHAPE_BITS;
     }
   }
 
+  /** Returns whether the read was needed. Memory that peers may write, they may also read. */
+  private boolean readBehindWrite() {
+    int last = requests - 1;
+    if (sink == null || last < 0 || opcode[last] != IbvSendWR.IBV_WR_RDMA_WRITE) {
+      return false;
+    }
+    put(
+        IbvSendWR.IBV_WR_RDMA_READ,
+        sink.address(),
+        sink.key(),
+        remoteAddress[last],
+        remoteKey[last],
+        1);
+    return true;
+  }
+
   @Override
   public void write(
+      long localAddress, int localKey, long remoteAddress, int remoteKey, int length) {
+    requirePositive(length);
+    requireRoom();
+    boolean unused = readBehindWrite();
+    writePart(localAddress, localKey, remoteAddress, remoteKey, length);
+  }
+
+  @Override
+  public void writePart(
       long localAddress, int localKey, long remoteAddress, int remoteKey, int length) {
     requirePositive(length);
     add(IbvSendWR.IBV_WR_RDMA_WRITE, localAddress, localKey, remoteAddress, remoteKey, length);
@@ -148,8 +184,9 @@ final class DisniBatch implements Batch {
       long expected,
       long value) {
     requireAtomics(remoteAddress);
-    compareAdd[freeSlot()] = expected;
-    swap[size] = value;
+    requireRoom();
+    compareAdd[requests] = expected;
+    swap[requests] = value;
     add(
         IbvSendWR.IBV_WR_ATOMIC_CMP_AND_SWP,
         localAddress,
@@ -163,8 +200,9 @@ final class DisniBatch implements Batch {
   public void fetchAndAdd(
       long localAddress, int localKey, long remoteAddress, int remoteKey, long delta) {
     requireAtomics(remoteAddress);
-    compareAdd[freeSlot()] = delta;
-    swap[size] = 0;
+    requireRoom();
+    compareAdd[requests] = delta;
+    swap[requests] = 0;
     add(
         IbvSendWR.IBV_WR_ATOMIC_FETCH_AND_ADD,
         localAddress,
@@ -175,10 +213,13 @@ final class DisniBatch implements Batch {
   }
 
   private void add(int operation, long local, int lkey, long remote, int rkey, int bytes) {
-    put(freeSlot(), operation, local, lkey, remote, rkey, bytes);
+    requireRoom();
+    operations++;
+    put(operation, local, lkey, remote, rkey, bytes);
   }
 
-  private void put(int i, int operation, long local, int lkey, long remote, int rkey, int bytes) {
+  private void put(int operation, long local, int lkey, long remote, int rkey, int bytes) {
+    int i = requests++;
     opcode[i] = operation;
     localAddress[i] = local;
     localKey[i] = lkey;
@@ -186,18 +227,17 @@ final class DisniBatch implements Batch {
     remoteKey[i] = rkey;
     length[i] = bytes;
     boolean writes = operation == IbvSendWR.IBV_WR_RDMA_WRITE;
-    fenced[i] = writes && hasRead;
+    fenced[i] = hasRead && operation != IbvSendWR.IBV_WR_RDMA_READ;
     hasRead |= !writes;
-    shape = (shape << SHAPE_BITS) | operation;
-    size = i + 1;
+    // The opcodes of the two atomics follow that of the read.
+    shape = (shape << SHAPE_BITS) | (writes ? 0 : operation - IbvSendWR.IBV_WR_RDMA_READ + 1);
   }
 
-  private int freeSlot() {
+  private void requireRoom() {
     requireIdle();
-    if (size == MAX_OPERATIONS) {
+    if (operations == MAX_OPERATIONS) {
       throw new IllegalStateException("a batch holds " + MAX_OPERATIONS + " operations");
     }
-    return size;
   }
 
   private void requireIdle() {

@@ -115,7 +115,9 @@ final class DisniConnection implements Connection {
 
   @Override
   public Batch newBatch() {
-    return new DisniBatch(fabric.limits().atomics() != Atomics.NONE);
+    return new DisniBatch(
+        fabric.limits().atomics() != Atomics.NONE,
+        fabric.limits().isIwarp() ? fabric.heartbeats().sink() : null);
   }
 
   @Override
@@ -133,13 +135,11 @@ final class DisniConnection implements Connection {
   @Override
   public void start(Batch batch, Duration deadline) throws TransferException, InterruptedException {
     DisniBatch mine = (DisniBatch) batch;
-    if (mine.size() == 0) {
+    if (mine.requests() == 0) {
       return;
     }
     mine.deadline.set(deadline.toNanos());
-    if (fabric.writesCompleteEarly() && mine.endsWithWrite() && heartbeat.reachesPeer()) {
-      heartbeat.addFence(mine);
-    }
+    mine.seal();
     users.incrementAndGet();
     boolean started = false;
     try {
@@ -163,7 +163,7 @@ final class DisniConnection implements Connection {
   @Override
   public void await(Batch batch) throws TransferException, InterruptedException {
     DisniBatch mine = (DisniBatch) batch;
-    if (mine.size() == 0) {
+    if (mine.requests() == 0) {
       return;
     }
     try {
@@ -184,7 +184,7 @@ final class DisniConnection implements Connection {
   private void end(DisniBatch mine) {
     mine.state = DisniBatch.IDLE;
     mine.waiter = null;
-    mine.dropBehind();
+    mine.unseal();
     leave();
   }
 
@@ -242,7 +242,7 @@ final class DisniConnection implements Connection {
 
   /** Waits until the send queue has room for the batch. The caller holds the post lock. */
   private void awaitRoom(DisniBatch mine) throws TransferException, InterruptedException {
-    int operations = mine.size();
+    int operations = mine.requests();
     while (!inFlight.hasRoom(operations) && !closing.get()) {
       checkInterrupt(mine);
       long left = mine.deadline.left();
@@ -440,7 +440,7 @@ final class DisniConnection implements Connection {
       }
     } else if (heartbeat.isDue() && postLock.tryLock()) {
       try {
-        if (!closing.get() && inFlight.hasRoom(batch.size())) {
+        if (!closing.get() && inFlight.hasRoom(batch.requests())) {
           heartbeat.next();
           sendQueue.post(batch, inFlight.add(batch));
         }

@@ -170,15 +170,6 @@ public final class DisniFabric implements Fabric {
     return fences;
   }
 
-  /**
-   * Whether a write completes when it has been sent, before it has arrived. This is so on iWARP.
-   * Until the write has arrived, a resend may take changed bytes from its buffer. A batch must
-   * therefore end with a request that the peer answers.
-   */
-  boolean writesCompleteEarly() {
-    return limits.isIwarp();
-  }
-
   @Override
   public String description() {
     return description;

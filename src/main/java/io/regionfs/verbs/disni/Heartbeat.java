@@ -9,10 +9,9 @@ import io.regionfs.posix.Memory;
  * as it does other batches.
  */
 final class Heartbeat {
-  private final DisniBatch batch = new DisniBatch(false);
+  private final DisniBatch batch = new DisniBatch(false, null);
   private final HeartbeatTable table;
   private final long words;
-  private final AcceptData pulse;
   private final HeartbeatTimes times;
   private long count;
   private long sentNanos;
@@ -20,7 +19,6 @@ final class Heartbeat {
   private Heartbeat(HeartbeatTable table, long words, AcceptData pulse, HeartbeatTimes times) {
     this.table = table;
     this.words = words;
-    this.pulse = pulse;
     this.times = times;
     sentNanos = System.nanoTime();
     long remote = pulse.pulseAddress();
@@ -54,19 +52,6 @@ final class Heartbeat {
   void next() {
     sentNanos = System.nanoTime();
     Memory.putLong(words + HeartbeatTable.PULSE, ++count);
-  }
-
-  /**
-   * Whether {@link #addFence} can be used. It needs a slot in the table and a pulse at the peer.
-   */
-  boolean reachesPeer() {
-    return words != 0;
-  }
-
-  /** Appends a read to a batch of writes. The peer answers it when the writes are in its memory. */
-  void addFence(DisniBatch writes) {
-    writes.readBehind(
-        words + HeartbeatTable.READ_BACK, table.localKey(), pulse.pulseAddress(), pulse.pulseKey());
   }
 
   /** Frees the slot. The queue pair must have been destroyed before. */

@@ -27,9 +27,12 @@ final class HeartbeatTable implements AutoCloseable {
   /** Further connections have no heartbeat. */
   private static final int SLOTS = 4096;
 
+  private static final int SINK = SLOTS * SLOT_BYTES;
+  private static final int BYTES = SINK + Long.BYTES;
+
   private static final Logger LOG = LoggerFactory.getLogger(HeartbeatTable.class);
 
-  private final long memory = Memory.allocate((long) SLOTS * SLOT_BYTES);
+  private final long memory = Memory.allocate(BYTES);
   private final Registration registration;
 
   @GuardedBy("this")
@@ -52,7 +55,7 @@ final class HeartbeatTable implements AutoCloseable {
 
   private HeartbeatTable(Registrar registrar, Access access) throws IOException {
     try {
-      registration = registrar.register(memory, SLOTS * SLOT_BYTES, access, false, 0, 0);
+      registration = registrar.register(memory, BYTES, access, false, 0, 0);
     } catch (IOException e) {
       Memory.free(memory);
       throw e;
@@ -81,6 +84,11 @@ final class HeartbeatTable implements AutoCloseable {
   /** The address of a slot in work requests of peers; 0 if there is no slot. */
   long remoteAddress(long address) {
     return address == 0 ? 0 : address - memory + registration.deviceAddress();
+  }
+
+  /** The word behind the slots, which all connections share. */
+  DisniBatch.Sink sink() {
+    return new DisniBatch.Sink(memory + SINK, localKey());
   }
 
   int localKey() {

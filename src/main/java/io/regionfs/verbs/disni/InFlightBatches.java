@@ -58,7 +58,7 @@ final class InFlightBatches {
   synchronized long add(DisniBatch batch) {
     long sequence = next++;
     ring[(int) (sequence & (depth - 1))] = batch;
-    used += batch.size();
+    used += batch.requests();
     batch.state = DisniBatch.IN_FLIGHT;
     return sequence;
   }
@@ -78,7 +78,7 @@ final class InFlightBatches {
         return batch;
       }
       ring[index] = null;
-      used -= batch.size();
+      used -= batch.requests();
       while (oldest < next && ring[(int) (oldest & (depth - 1))] == null) {
         oldest++;
       }

@@ -54,7 +54,7 @@ final class NativeSendQueue implements SendQueue {
   @Override
   public void post(DisniBatch batch, long id) throws IOException {
     int count = 0;
-    for (int i = 0; i < batch.size(); i++) {
+    for (int i = 0; i < batch.requests(); i++) {
       int length = batch.length[i];
       int first = splitsShort && length <= SHORT_BYTES ? bytesInPage(batch, i) : length;
       int flags = batch.flags(i);

@@ -27,7 +27,8 @@ final class QueuePairs {
    * @throws IOException if the device is too small for it
    */
   static void requireRoom(DeviceLimits limits) throws IOException {
-    if (depth(limits) < Batch.MAX_OPERATIONS) {
+    // On iWARP, NativeSendQueue may split each request in two.
+    if (depth(limits) < (limits.isIwarp() ? 2 * DisniBatch.CAPACITY : Batch.MAX_OPERATIONS)) {
       throw new IOException(
           "device "
               + limits.device()

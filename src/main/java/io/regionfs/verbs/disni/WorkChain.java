@@ -29,7 +29,7 @@ final class WorkChain {
 
   WorkChain(IbvQP queuePair, DisniBatch batch) throws IOException {
     shape = batch.shape();
-    size = batch.size();
+    size = batch.requests();
     LinkedList<IbvSendWR> list = new LinkedList<>();
     for (int i = 0; i < size; i++) {
       list.add(request(batch, i));

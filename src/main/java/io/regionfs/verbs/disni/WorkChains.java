@@ -45,9 +45,9 @@ final class WorkChains implements SendQueue {
   private WorkChain prepared(DisniBatch batch) throws IOException {
     long shape = batch.shape();
     // The size makes a difference: a write has the opcode 0.
-    int slot = (int) (((shape << 5 | batch.size()) * 0x9E3779B97F4A7C15L) >>> 58);
+    int slot = (int) (((shape * 37 + batch.requests()) * 0x9E3779B97F4A7C15L) >>> 58);
     WorkChain chain = chains[slot];
-    if (chain != null && chain.shape == shape && chain.size == batch.size()) {
+    if (chain != null && chain.shape == shape && chain.size == batch.requests()) {
       return chain;
     }
     if (chain != null) {
