@@ -1,6 +1,8 @@
 package io.regionfs;
 
 import io.regionfs.RegionException.Reason;
+import io.regionfs.posix.MappedMemory;
+import io.regionfs.posix.Memory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
@@ -92,7 +94,15 @@ final class RecordAccess {
     } else {
       into.put(position, steps.bytes(), layout.copy(version) + RecordLayout.PAYLOAD, length);
     }
+    raiseFaultOf(into);
     into.position(position + length);
+  }
+
+  /** The program's buffer may be the mapping of a file that has become shorter. */
+  private static void raiseFaultOf(ByteBuffer buffer) {
+    if (Memory.isMapped(buffer)) {
+      MappedMemory.raisePendingFault();
+    }
   }
 
   /** Writes the record if it has this version. */
@@ -107,7 +117,13 @@ final class RecordAccess {
     long next = Math.max(0, current) + 1;
     int copy = layout.copy(next);
     ByteBuffer bytes = steps.bytes();
-    bytes.put(copy + RecordLayout.PAYLOAD, from, from.position(), layout.payload());
+    try {
+      bytes.put(copy + RecordLayout.PAYLOAD, from, from.position(), layout.payload());
+      raiseFaultOf(from);
+    } catch (InternalError pageIsMissing) {
+      lock.release();
+      throw pageIsMissing;
+    }
     bytes.putLong(copy + RecordLayout.VERSION, next);
     bytes.putLong(copy + RecordLayout.HASH, hash(copy, next));
     lock.release(writes -> writes.write(at + copy, copy, layout.copyBytes()));

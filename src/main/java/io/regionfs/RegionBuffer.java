@@ -44,8 +44,11 @@ public final class RegionBuffer implements AutoCloseable {
       throw new IllegalArgumentException("the buffer is empty");
     }
     long address = Memory.addressOf(direct);
-    return new RegionBuffer(
-        direct, fabric, fabric.register(address, direct.capacity(), Access.LOCAL));
+    RegisteredMemory memory =
+        Memory.isMapped(direct)
+            ? fabric.registerFile(address, direct.capacity(), Access.LOCAL)
+            : fabric.register(address, direct.capacity(), Access.LOCAL);
+    return new RegionBuffer(direct, fabric, memory);
   }
 
   /** The buffer that was registered. Its position and limit have no meaning for regions. */

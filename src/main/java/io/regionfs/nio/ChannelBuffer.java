@@ -2,6 +2,9 @@ package io.regionfs.nio;
 
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
@@ -53,7 +56,7 @@ final class ChannelBuffer implements ReadSink {
     }
     int position = buffer.position();
     if (buffer.isDirect()) {
-      Memory.copy(address, Memory.addressOf(buffer) + position, length);
+      copy(address, Memory.addressOf(buffer) + position, length);
     } else {
       Memory.get(address, buffer.array(), buffer.arrayOffset() + position, length);
     }
@@ -70,7 +73,7 @@ final class ChannelBuffer implements ReadSink {
     int position = source.position();
     long address = memory.address() + at;
     if (source.isDirect()) {
-      Memory.copy(Memory.addressOf(source) + position, address, length);
+      copy(Memory.addressOf(source) + position, address, length);
     } else if (source.hasArray()) {
       Memory.put(address, source.array(), source.arrayOffset() + position, length);
     } else {
@@ -79,5 +82,11 @@ final class ChannelBuffer implements ReadSink {
       Memory.put(address, bytes, 0, length);
     }
     source.position(position + length);
+  }
+
+  private static void copy(long from, long to, int length) {
+    if (!MappedMemory.copy(from, to, length)) {
+      throw new FsException(Errno.EIO, "the buffer maps a part of a file that does not exist");
+    }
   }
 }

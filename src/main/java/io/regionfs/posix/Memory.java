@@ -3,16 +3,19 @@ package io.regionfs.posix;
 import java.lang.reflect.Field;
 import java.nio.Buffer;
 import java.nio.ByteBuffer;
+import java.nio.MappedByteBuffer;
 import sun.misc.Unsafe;
 
 /**
  * Loads and stores at raw addresses. Nothing is checked. Access to an address that is not mapped,
  * or to a tmpfs page for which there is no memory, ends in an InternalError or a crash. So the
- * caller must keep the mapping and must have allocated the page.
+ * caller must keep the mapping and must have allocated the page. Where others can take the page
+ * away, use {@link MappedMemory}.
  */
 public final class Memory {
   private static final Unsafe UNSAFE = unsafe();
-  private static final long BUFFER_ADDRESS = bufferAddressOffset();
+  private static final long BUFFER_ADDRESS = offsetOf(Buffer.class, "address");
+  private static final long BUFFER_FILE = offsetOf(MappedByteBuffer.class, "fd");
 
   private Memory() {}
 
@@ -26,9 +29,9 @@ public final class Memory {
     }
   }
 
-  private static long bufferAddressOffset() {
+  private static long offsetOf(Class<?> type, String field) {
     try {
-      return UNSAFE.objectFieldOffset(Buffer.class.getDeclaredField("address"));
+      return UNSAFE.objectFieldOffset(type.getDeclaredField(field));
     } catch (ReflectiveOperationException e) {
       throw new ExceptionInInitializerError(e);
     }
@@ -143,5 +146,10 @@ public final class Memory {
       throw new IllegalArgumentException("not a direct buffer");
     }
     return UNSAFE.getLong(direct, BUFFER_ADDRESS);
+  }
+
+  /** Whether the buffer is the mapping of a file, or a part of one. */
+  public static boolean isMapped(ByteBuffer buffer) {
+    return buffer instanceof MappedByteBuffer && UNSAFE.getObject(buffer, BUFFER_FILE) != null;
   }
 }

@@ -2,11 +2,18 @@ package io.regionfs.region;
 
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
 
 /**
  * Operations on the bytes of a region's memory: copying them in and out, and clearing them. The
  * caller holds the region's lock, shared or exclusive. Only pages that hold memory are touched.
+ *
+ * <p>A program that maps a direct region can free such a page without this process. Touching the
+ * page allocates it again. If the tmpfs is full, the operation fails: a change with ENOSPC, a read
+ * with EIO.
  */
 final class MemoryBytes {
   private final RegionMemory memory;
@@ -36,6 +43,9 @@ final class MemoryBytes {
       MappedChunk piece = memory.use(MappedChunk.indexOf(offset));
       try {
         sink.accept(piece.addressOf(offset), length);
+        MappedMemory.raisePendingFault();
+      } catch (InternalError e) {
+        throw missingPage(Errno.EIO);
       } finally {
         piece.release();
       }
@@ -59,8 +69,11 @@ final class MemoryBytes {
         memory.forParts(
             holeEnd,
             at,
-            (piece, from, to) ->
-                Memory.copy(piece.addressOf(from), target + from - offset, to - from));
+            (piece, from, to) -> {
+              if (!MappedMemory.copy(piece.addressOf(from), target + from - offset, to - from)) {
+                throw missingPage(Errno.EIO);
+              }
+            });
       }
     }
   }
@@ -70,7 +83,19 @@ final class MemoryBytes {
     memory.forParts(
         offset,
         offset + length,
-        (piece, from, to) -> source.copy(from - offset, piece.addressOf(from), to - from));
+        (piece, from, to) -> {
+          try {
+            source.copy(from - offset, piece.addressOf(from), to - from);
+            MappedMemory.raisePendingFault();
+          } catch (InternalError e) {
+            throw missingPage(Errno.ENOSPC);
+          }
+        });
+  }
+
+  private static FsException missingPage(Errno errno) {
+    return new FsException(
+        errno, "a page of the file was freed through a mapping, and the home has no memory left");
   }
 
   /** Clears the allocated parts of a range. */
@@ -81,8 +106,13 @@ final class MemoryBytes {
             from,
             to,
             (start, end) ->
-                memory.forParts(
-                    start, end, (piece, a, b) -> Memory.fill(piece.addressOf(a), b - a, (byte) 0)));
+                memory.forParts(start, end, (piece, a, b) -> clear(piece.addressOf(a), b - a)));
+  }
+
+  private static void clear(long address, long length) {
+    if (!MappedMemory.clear(address, length)) {
+      throw missingPage(Errno.ENOSPC);
+    }
   }
 
   /** Whether a range reads as zeros. */
@@ -100,6 +130,16 @@ final class MemoryBytes {
   }
 
   private static boolean isZeroAt(long address, long length) {
+    try {
+      boolean zero = hasOnlyZeros(address, length);
+      MappedMemory.raisePendingFault();
+      return zero;
+    } catch (InternalError e) {
+      throw missingPage(Errno.EIO);
+    }
+  }
+
+  private static boolean hasOnlyZeros(long address, long length) {
     long at = address;
     long end = address + length;
     while (at < end && (at & (Long.BYTES - 1)) != 0) {

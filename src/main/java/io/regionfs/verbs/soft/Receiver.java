@@ -1,5 +1,6 @@
 package io.regionfs.verbs.soft;
 
+import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
 import org.jspecify.annotations.Nullable;
 
@@ -220,10 +221,13 @@ final class Receiver {
       return false;
     }
     try {
-      Memory.copy(buffer + position, into.address[segment] + segmentOffset, bytes);
+      long to = into.address[segment] + segmentOffset;
+      SoftMemoryRegion region = into.region[segment];
+      if (type == Wire.WRITE || (region != null && region.allows(SoftDevice.FILE_PAGES))) {
+        return MappedMemory.copy(buffer + position, to, bytes);
+      }
+      Memory.copy(buffer + position, to, bytes); // without garbage, for a program's reads
       return true;
-    } catch (InternalError pageCannotBeHad) {
-      return false;
     } finally {
       placement.end(into, segment, segment + 1);
     }

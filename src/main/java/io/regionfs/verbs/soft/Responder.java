@@ -1,6 +1,7 @@
 package io.regionfs.verbs.soft;
 
 import com.ibm.disni.verbs.IbvMr;
+import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.soft.SoftReceiveQueue.Receive;
@@ -127,11 +128,16 @@ final class Responder {
     address = region.locate(address);
     long old;
     try {
+      if (!MappedMemory.isPresent(address)) {
+        replies.refuse(WcStatus.REM_OP_ERR);
+        return null;
+      }
       old =
           scope == Atomics.DEVICE
               ? pair.device().atomically(header, address)
               : carryOut(header, address);
-    } catch (InternalError pageCannotBeHad) {
+      MappedMemory.raisePendingFault();
+    } catch (InternalError pageIsMissing) {
       replies.refuse(WcStatus.REM_OP_ERR);
       return null;
     } finally {

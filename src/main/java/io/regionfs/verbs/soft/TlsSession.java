@@ -3,6 +3,7 @@ package io.regionfs.verbs.soft;
 import io.regionfs.auth.Refusal;
 import io.regionfs.auth.tls.Encryption;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
 import java.io.EOFException;
 import java.io.IOException;
@@ -241,9 +242,8 @@ final class TlsSession {
         }
       }
       int n = Math.min(bytes - taken, decrypted.remaining());
-      try {
-        Memory.copy(Memory.addressOf(decrypted) + decrypted.position(), buffer + taken, n);
-      } catch (InternalError pageCannotBeHad) {
+      if (!MappedMemory.copy(
+          Memory.addressOf(decrypted) + decrypted.position(), buffer + taken, n)) {
         return taken > 0 ? taken : -EFAULT;
       }
       decrypted.position(decrypted.position() + n);
@@ -336,7 +336,9 @@ final class TlsSession {
         long left = Memory.getLong(pieces + 16 * i + 8);
         while (left > 0 && encrypted.remaining() >= RECORD_BYTES) {
           int n = (int) Math.min(left, collected.remaining());
-          Memory.copy(from, Memory.addressOf(collected) + collected.position(), n);
+          if (!MappedMemory.copy(from, Memory.addressOf(collected) + collected.position(), n)) {
+            return EFAULT;
+          }
           collected.position(collected.position() + n);
           from += n;
           left -= n;
@@ -351,8 +353,6 @@ final class TlsSession {
       }
       encrypted.flip();
       return 0;
-    } catch (InternalError pageCannotBeHad) {
-      return EFAULT;
     } catch (SSLException e) {
       LOG.warn("An encrypted connection ends: {}", e.getMessage());
       return EPROTO;
