@@ -2,6 +2,7 @@ package io.regionfs.region;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.verbs.RegisteredMemory;
+import java.util.function.BooleanSupplier;
 
 /** A part of one chunk that other hosts may touch one-sided until it is closed. */
 final class Exposure {
@@ -9,6 +10,7 @@ final class Exposure {
   private final long offset;
   private final boolean writable;
   private final RegisteredMemory memory;
+  private final BooleanSupplier lostPages;
 
   /**
    * Set before closing starts. From then on, no host gets this exposure any more. Guarded by {@link
@@ -21,8 +23,16 @@ final class Exposure {
 
   /**
    * The caller has the chunk in use for this exposure, which releases the chunk when it is closed.
+   *
+   * @param lostPages as {@link PinWatch#watch} returns it
    */
-  Exposure(MappedChunk piece, long offset, boolean writable, RegisteredMemory memory) {
+  Exposure(
+      MappedChunk piece,
+      long offset,
+      boolean writable,
+      RegisteredMemory memory,
+      BooleanSupplier lostPages) {
+    this.lostPages = lostPages;
     this.piece = piece;
     this.offset = offset;
     this.writable = writable;
@@ -64,6 +74,11 @@ final class Exposure {
    */
   boolean hasOwnMapping() {
     return memory.hasOwnMapping();
+  }
+
+  /** Whether the device has pinned pages that the region's file no longer has. */
+  synchronized boolean hasLostPages() {
+    return !closed && lostPages.getAsBoolean();
   }
 
   boolean withdrawn() {

@@ -12,6 +12,7 @@ import java.util.Collection;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +31,7 @@ final class Exposures implements AutoCloseable {
   private final long pinBudgetBytes;
   private final int limit;
   private final long maxBytes;
+  private final PinWatch pins = new PinWatch(() -> closeThoseWithLostPages(all()));
 
   @GuardedBy("this")
   private final LinkedHashSet<Exposure> leastRecentFirst = new LinkedHashSet<>();
@@ -127,9 +129,10 @@ final class Exposures implements AutoCloseable {
    * Exposes a range of one chunk. All of the range holds memory, and the caller's lock of the
    * region keeps it so. The caller has the chunk in use.
    *
+   * @param isDirect whether the region is direct, at any later time
    * @throws FsException ENOMEM when the device refuses
    */
-  Exposure expose(MappedChunk piece, long from, long to, boolean write) {
+  Exposure expose(MappedChunk piece, long from, long to, boolean write, BooleanSupplier isDirect) {
     makeRoom(to - from);
     boolean done = false;
     try {
@@ -137,7 +140,9 @@ final class Exposures implements AutoCloseable {
         throw new IllegalStateException("the piece is not in use");
       }
       RegisteredMemory memory = register(piece, from, to - from, write);
-      Exposure exposure = new Exposure(piece, from, write, memory);
+      BooleanSupplier lostPages =
+          memory.isPinned() ? pins.watch(memory.address(), to - from, isDirect) : () -> false;
+      Exposure exposure = new Exposure(piece, from, write, memory, lostPages);
       synchronized (this) {
         piece.exposures().add(exposure);
         leastRecentFirst.add(exposure);
@@ -228,6 +233,27 @@ final class Exposures implements AutoCloseable {
     close(pieces, Exposure::hasOwnMapping);
   }
 
+  /** Closes the exposures whose pinned pages a program has freed; see {@link PinWatch}. */
+  void closeStale(Collection<MappedChunk> pieces) {
+    List<Exposure> candidates = new ArrayList<>();
+    synchronized (this) {
+      pieces.forEach(piece -> candidates.addAll(piece.exposures()));
+    }
+    closeThoseWithLostPages(candidates);
+  }
+
+  private synchronized List<Exposure> all() {
+    return new ArrayList<>(leastRecentFirst);
+  }
+
+  private void closeThoseWithLostPages(List<Exposure> candidates) {
+    List<Exposure> victims = candidates.stream().filter(Exposure::hasLostPages).toList();
+    synchronized (this) {
+      victims.forEach(Exposure::withdraw);
+    }
+    evict(victims);
+  }
+
   private void close(Collection<MappedChunk> pieces, Predicate<Exposure> which) {
     List<Exposure> victims = new ArrayList<>();
     synchronized (this) {
@@ -245,6 +271,7 @@ final class Exposures implements AutoCloseable {
 
   @Override
   public void close() {
+    pins.close();
     evict(withdrawDownTo(0, 0));
   }
 }

@@ -14,10 +14,15 @@ import org.jspecify.annotations.Nullable;
  * <p>The length of the file is the size of the region. The size in the slot is a lower bound, which
  * {@link #sync} updates.
  *
- * <p>Only this process shortens the file or frees its memory, and it holds the region's exclusive
- * lock to do so. Therefore, bytes may be touched under the shared lock if they are within the
- * slot's size and their pages are in the set of pages that hold memory. Other pages may hold memory
- * too, because the kernel allocates some. Pages beyond the end of the file are never touched.
+ * <p>Only this process shortens the file, and it holds the region's exclusive lock to do so.
+ * Therefore, bytes may be touched under the shared lock if they are within the slot's size and
+ * their pages are in the set of pages that hold memory. Other pages may hold memory too, because
+ * the kernel allocates some. Pages beyond the end of the file are never touched.
+ *
+ * <p>A program can free pages of its mapping with madvise(MADV_REMOVE), and nobody is told.
+ * Touching such a page allocates it again, as zeros. The set of pages is corrected before a range
+ * is exposed and when the region ceases to be direct. {@link PinWatch} looks after devices that pin
+ * pages.
  */
 final class PassthroughMode {
   private final RegionSlot slot;
@@ -38,6 +43,9 @@ final class PassthroughMode {
 
   /** The access time of the file when the slot was last updated. Guarded by this. */
   private long seenAtime;
+
+  /** The memory that the file held then. Guarded by this. */
+  private long seenBytes;
 
   /** Whether the tmpfs was full before a program freed memory of this file. */
   private volatile boolean wasFull;
@@ -131,7 +139,12 @@ final class PassthroughMode {
    * longer uses the file.
    */
   void leave() {
-    sync();
+    long length = sync();
+    if (memory.extents().bytes() != 0 && memory.exposureCount() != 0) {
+      // Else other hosts could write to pages that the region takes for holes from now on.
+      forgetRemovedPages(0, Pages.up(length));
+      memory.closeStaleExposures();
+    }
     long size = slot.sizeWord().beginEpoch(Long.MAX_VALUE, false);
     if (untouched.bytes() != 0) {
       memory.reload(size, untouched);
@@ -217,6 +230,10 @@ final class PassthroughMode {
     seenAtime = state.atimeNanos();
     slot.growTo(state.size());
     memory.recount(state.bytes());
+    if (state.bytes() < seenBytes) {
+      memory.closeStaleExposures();
+    }
+    seenBytes = state.bytes();
     return state;
   }
 
@@ -347,6 +364,7 @@ final class PassthroughMode {
   private void zero(long from, long to) {
     long end = Math.min(to, sync());
     if (from < end) {
+      forgetRemovedPages(Pages.down(from), Pages.up(end));
       file.addData(memory.extents(), from, end);
       memory.bytes().zero(from, end);
     }
@@ -355,6 +373,7 @@ final class PassthroughMode {
   private void reserve(long offset, long end, boolean grow) {
     long first = Pages.down(offset);
     long last = Pages.up(end);
+    forgetRemovedPages(first, last);
     file.addData(memory.extents(), first, last);
     ExtentSet gaps = memory.extents().gaps(first, last);
     memory.requireRoom(gaps.bytes());
@@ -397,7 +416,38 @@ final class PassthroughMode {
       } else {
         file.addData(memory.extents(), offset, last);
       }
+      forgetRemovedPagesAround(offset, last);
     }
     return size;
+  }
+
+  /** {@link #forgetRemovedPages} for all that an exposure of a part of this range may contain. */
+  private void forgetRemovedPagesAround(long from, long to) {
+    ExtentSet known = memory.extents();
+    long first = known.contains(from, from + 1) ? known.startOfRange(from) : from;
+    forgetRemovedPages(
+        Pages.down(Math.max(first, MappedChunk.start(MappedChunk.indexOf(from)))),
+        Pages.up(Math.min(known.nextGap(to - 1), MappedChunk.endAround(to - 1))));
+  }
+
+  /**
+   * Takes the pages that programs have freed out of the set of pages, and closes their exposures.
+   * The caller holds the exclusive lock.
+   */
+  private void forgetRemovedPages(long from, long to) {
+    if (!memory.extents().intersects(from, to)) {
+      return;
+    }
+    ExtentSet present = new ExtentSet();
+    file.addData(present, from, to);
+    untouched.forEach(from, to, present::add);
+    present.gaps(from, to).forEach(from, to, this::forgetHole);
+  }
+
+  private void forgetHole(long from, long to) {
+    if (memory.extents().intersects(from, to)) {
+      memory.closeExposures(from, to);
+      memory.extents().remove(from, to);
+    }
   }
 }

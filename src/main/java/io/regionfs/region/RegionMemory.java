@@ -397,6 +397,13 @@ final class RegionMemory {
     host.exposures().closeWritable(mapped.values());
   }
 
+  /** Closes the exposures whose pinned pages a program has freed through a mapping. */
+  void closeStaleExposures() {
+    if (!mapped.isEmpty()) {
+      host.exposures().closeStale(mapped.values());
+    }
+  }
+
   int exposureCount() {
     return host.exposures().countOf(mapped.values());
   }
@@ -440,7 +447,8 @@ final class RegionMemory {
       // The range without an exposure is divided into parts of at most max bytes. This is the start
       // of the part that contains the position.
       long start = gap[0] + (position - gap[0]) / max * max;
-      return host.exposures().expose(piece, start, Math.min(gap[1], start + max), wanted.writes());
+      return host.exposures()
+          .expose(piece, start, Math.min(gap[1], start + max), wanted.writes(), slot::isDirect);
     } finally {
       piece.release();
     }

@@ -36,6 +36,14 @@ public interface RegisteredMemory extends AutoCloseable {
   }
 
   /**
+   * Whether the device uses the physical pages that the memory had when it was registered, even
+   * after their file has got others.
+   */
+  default boolean isPinned() {
+    return false;
+  }
+
+  /**
    * Deregisters the memory. If a peer accesses it later, the access fails and that peer's
    * connection ends. May be called twice.
    */

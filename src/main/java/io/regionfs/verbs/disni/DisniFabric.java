@@ -214,6 +214,11 @@ public final class DisniFabric implements Fabric {
     return made;
   }
 
+  /** Whether the device pins memory for local use, or for peers. */
+  boolean pins(boolean local) {
+    return device.nativeDevice() != null && (local || !registrar.onDemand());
+  }
+
   void forget(DisniMemory closedMemory) {
     memory.remove(closedMemory);
     registeredBytes.addAndGet(-closedMemory.length());

@@ -48,6 +48,11 @@ final class DisniMemory implements RegisteredMemory {
   }
 
   @Override
+  public boolean isPinned() {
+    return fabric.pins(isLocal);
+  }
+
+  @Override
   public int localKey() {
     if (!isLocal) {
       throw new IllegalStateException("memory for peers is no local end of a transfer");
