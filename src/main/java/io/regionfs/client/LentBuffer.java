@@ -9,6 +9,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AppendReply;
@@ -30,7 +31,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
@@ -51,8 +54,14 @@ final class LentBuffer implements AutoCloseable {
   private final long id = ThreadLocalRandom.current().nextLong();
   private final ByteBuffer slotMemory = ByteBuffer.allocateDirect(Slot.BYTES);
   private final long slotAddress = Memory.addressOf(slotMemory);
-  private final List<RegisteredMemory> registrations = new ArrayList<>();
-  private final RegisteredMemory slot;
+  private final Fabric fabric;
+
+  /** Those for hosts that may not write are made when the first such host asks. */
+  @GuardedBy("this")
+  private final Map<Access, Keys> keys = new EnumMap<>(Access.class);
+
+  /** The registrations of the buffer's parts, and of the slot. */
+  private record Keys(List<RegisteredMemory> parts, RegisteredMemory slot) {}
 
   @GuardedBy("this")
   private boolean closed;
@@ -61,7 +70,6 @@ final class LentBuffer implements AutoCloseable {
    * @throws IOException if the device cannot register the buffer; the message says what to do
    */
   @MustBeClosed
-  @SuppressWarnings("MustBeClosedChecker") // closed by close(), or here
   LentBuffer(ByteBuffer memory, Fabric fabric) throws IOException {
     this.memory = memory;
     this.address = Memory.addressOf(memory);
@@ -71,21 +79,43 @@ final class LentBuffer implements AutoCloseable {
     Memory.putLongVolatile(slotAddress + Slot.MTIME, now);
     Memory.putLongVolatile(slotAddress + Slot.CTIME, now);
     Memory.putLongVolatile(slotAddress + Slot.ALLOCATED, size);
+    this.fabric = fabric;
+    keys.put(Access.REMOTE_WRITE, register(Access.REMOTE_WRITE));
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // closed by close(), or here
+  private Keys register(Access access) throws IOException {
+    List<RegisteredMemory> registrations = new ArrayList<>();
     boolean done = false;
     try {
       long most = Math.min(fabric.limits().registrationBytes(), Fabric.MAX_REGISTRATION_BYTES);
       long part = most / Long.BYTES * Long.BYTES;
       for (long at = 0; at < size; at += part) {
         long length = Math.min(part, size - at);
-        registrations.add(fabric.register(address + at, length, Access.REMOTE_WRITE));
+        registrations.add(fabric.register(address + at, length, access));
       }
-      slot = fabric.register(slotAddress, Slot.BYTES, Access.REMOTE_WRITE);
+      Keys made = new Keys(registrations, fabric.register(slotAddress, Slot.BYTES, access));
       done = true;
+      return made;
     } finally {
       if (!done) {
         registrations.forEach(RegisteredMemory::close);
       }
     }
+  }
+
+  @GuardedBy("this")
+  private Keys keysFor(Access access) {
+    Keys found = keys.get(access);
+    if (found == null) {
+      try {
+        found = register(access);
+      } catch (IOException e) {
+        throw new FsException(Errno.ENOMEM, "cannot register memory: " + e.getMessage(), e);
+      }
+      keys.put(access, found);
+    }
+    return found;
   }
 
   /** The inode is known once the file has been made. Before that, nobody asks. */
@@ -104,34 +134,38 @@ final class LentBuffer implements AutoCloseable {
   /**
    * Answers a call of another host.
    *
-   * @param readOnly whether that host may not change anything
+   * @param access the most that the keys of that host may permit
    */
-  synchronized HomeReply answer(HomeCall call, boolean readOnly) {
+  synchronized HomeReply answer(HomeCall call, Access access) {
     if (closed) {
       throw new FsException(Errno.EIO, "the program has taken its memory back");
     }
     HomeReply.Builder reply = HomeReply.newBuilder();
     switch (call.getCallCase()) {
-      case ATTACH -> reply.setAttached(attached(call));
+      case ATTACH -> reply.setAttached(attached(call, keysFor(access).slot()));
       case STAT, TRIM, SET_TIMES -> reply.setStat(Messages.settle(inodeOf(call), stat()));
       case DESCRIBE -> reply.setReport(report());
       case SEEK -> reply.setOffset(seek(call.getSeek()));
-      case EXPOSE -> reply.setExposures(expose(call.getExpose()));
+      case EXPOSE -> reply.setExposures(expose(call.getExpose(), access));
       default -> {
-        if (readOnly) {
-          throw new FsException(Errno.EROFS, "the calling host is a read-only host");
-        }
+        requireWritable(access);
         change(call, reply);
       }
     }
     return reply.build();
   }
 
+  private static void requireWritable(Access access) {
+    if (access != Access.REMOTE_WRITE) {
+      throw new FsException(Errno.EROFS, "the calling host is a read-only host");
+    }
+  }
+
   private static InodeId inodeOf(HomeCall call) {
     return new InodeId(call.getInode());
   }
 
-  private Attached attached(HomeCall call) {
+  private Attached attached(HomeCall call, RegisteredMemory slot) {
     return Attached.newBuilder()
         .setSlotAddress(slot.remoteAddress())
         .setSlotKey(slot.remoteKey())
@@ -142,11 +176,12 @@ final class LentBuffer implements AutoCloseable {
         .build();
   }
 
+  @GuardedBy("this")
   private RegionReport report() {
     return RegionReport.newBuilder()
         .setSize(size)
         .setAllocatedBytes(size)
-        .setExposures(registrations.size())
+        .setExposures(keys.values().stream().mapToInt(some -> some.parts().size()).sum())
         .setPinnedBytes(size)
         .setGeneration(id)
         .build();
@@ -160,22 +195,24 @@ final class LentBuffer implements AutoCloseable {
     return seek.getHole() ? size : seek.getOffset();
   }
 
-  private Exposures expose(Expose ask) {
+  @GuardedBy("this")
+  private Exposures expose(Expose ask, Access access) {
     OffsetChecks.checkAllocation(ask.getOffset(), ask.getLength());
     if (ask.getWrite()) {
+      requireWritable(access);
       requireWithin(ask.getOffset() + ask.getLength());
     }
     Exposures.Builder exposures =
         Exposures.newBuilder().setCoveredTo(ask.getOffset() + ask.getLength()).setRegion(id);
     long offset = 0;
-    for (RegisteredMemory part : registrations) {
+    for (RegisteredMemory part : keysFor(access).parts()) {
       exposures.addExposures(
           Exposure.newBuilder()
               .setOffset(offset)
               .setLength(part.length())
               .setAddress(part.remoteAddress())
               .setKey(part.remoteKey())
-              .setWritable(true));
+              .setWritable(access == Access.REMOTE_WRITE));
       offset += part.length();
     }
     return exposures.build();
@@ -220,14 +257,21 @@ final class LentBuffer implements AutoCloseable {
       case ALLOCATE_MODE_PUNCH_HOLE, ALLOCATE_MODE_ZERO_RANGE_KEEP_SIZE -> {
         long bytes = Math.min(end, size) - ask.getOffset();
         if (bytes > 0) {
-          Memory.fill(address + ask.getOffset(), bytes, (byte) 0);
+          requirePages(MappedMemory.clear(address + ask.getOffset(), bytes));
         }
       }
       case ALLOCATE_MODE_ZERO_RANGE -> {
         requireWithin(end);
-        Memory.fill(address + ask.getOffset(), ask.getLength(), (byte) 0);
+        requirePages(MappedMemory.clear(address + ask.getOffset(), ask.getLength()));
       }
       default -> requireWithin(end);
+    }
+  }
+
+  /** The buffer may be the mapping of a file that has become shorter. */
+  private static void requirePages(boolean present) {
+    if (!present) {
+      throw new FsException(Errno.EIO, "a page of the program's memory is missing");
     }
   }
 
@@ -235,7 +279,7 @@ final class LentBuffer implements AutoCloseable {
     byte[] data = store.getData().toByteArray();
     requireWithin(store.getAppend() ? size + 1 : store.getOffset() + data.length);
     OffsetChecks.checkWrite(store.getOffset(), data.length);
-    Memory.put(address + store.getOffset(), data, 0, data.length);
+    requirePages(MappedMemory.put(address + store.getOffset(), data));
     return AppendReply.newBuilder()
         .setOffset(store.getOffset())
         .setSizeWord(Memory.getLongVolatile(slotAddress + Slot.SIZE))
@@ -250,6 +294,7 @@ final class LentBuffer implements AutoCloseable {
       throw new FsException(Errno.ENXIO, "the region ends before " + ask.getOffset());
     }
     long word = address + ask.getOffset();
+    requirePages(MappedMemory.isPresent(word));
     if (ask.getAdd()) {
       return Memory.getAndAddLong(word, ask.getValue());
     }
@@ -262,8 +307,10 @@ final class LentBuffer implements AutoCloseable {
     if (!closed) {
       closed = true;
       Memory.putLongVolatile(slotAddress + Slot.INODE, 0);
-      registrations.forEach(RegisteredMemory::close);
-      slot.close();
+      for (Keys some : keys.values()) {
+        some.parts().forEach(RegisteredMemory::close);
+        some.slot().close();
+      }
     }
   }
 }

@@ -2,6 +2,7 @@ package io.regionfs.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
+import io.regionfs.data.CallerAccess;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.NewInode;
 import io.regionfs.model.Attributes;
@@ -22,6 +23,7 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
+import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
 import java.io.Closeable;
 import java.io.IOException;
@@ -137,13 +139,15 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
   public void handle(Request request, RpcResponder responder) {
     try {
       responder.reply(
-          Reply.newBuilder().setHome(answer(request.getHome(), request.getReadOnly())).build());
+          Reply.newBuilder()
+              .setHome(answer(request.getHome(), CallerAccess.of(request, responder)))
+              .build());
     } catch (FsException e) {
       responder.reply(Refusal.of(e));
     }
   }
 
-  private HomeReply answer(HomeCall call, boolean readOnly) {
+  private HomeReply answer(HomeCall call, Access access) {
     switch (call.getCallCase()) {
       case READ_FILES -> {
         return HomeReply.getDefaultInstance(); // each host reads them by itself
@@ -160,7 +164,7 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
         if (buffer == null) {
           throw new FsException(Errno.EIO, "the program does not lend this memory any more");
         }
-        return buffer.answer(call, readOnly);
+        return buffer.answer(call, access);
       }
     }
   }

@@ -46,6 +46,17 @@ public final class MappedMemory {
     }
   }
 
+  /** As {@link #copy}, from an array. */
+  public static boolean put(long address, byte[] from) {
+    try {
+      Memory.put(address, from, 0, from.length);
+      raisePendingFault();
+      return true;
+    } catch (InternalError pageIsMissing) {
+      return false;
+    }
+  }
+
   /**
    * Fills a range with zeros. Returns false if a page is missing. {@link Memory#fill} would crash
    * the process then.

@@ -1,6 +1,7 @@
 package io.regionfs.region;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.verbs.Access;
 import io.regionfs.verbs.RegisteredMemory;
 import java.util.function.BooleanSupplier;
 
@@ -8,7 +9,7 @@ import java.util.function.BooleanSupplier;
 final class Exposure {
   private final MappedChunk piece;
   private final long offset;
-  private final boolean writable;
+  private final Access access;
   private final RegisteredMemory memory;
   private final BooleanSupplier lostPages;
 
@@ -29,13 +30,13 @@ final class Exposure {
   Exposure(
       MappedChunk piece,
       long offset,
-      boolean writable,
+      Access access,
       RegisteredMemory memory,
       BooleanSupplier lostPages) {
     this.lostPages = lostPages;
     this.piece = piece;
     this.offset = offset;
-    this.writable = writable;
+    this.access = access;
     this.memory = memory;
   }
 
@@ -57,7 +58,11 @@ final class Exposure {
   }
 
   boolean writable() {
-    return writable;
+    return access == Access.REMOTE_WRITE;
+  }
+
+  Access access() {
+    return access;
   }
 
   long remoteAddress() {

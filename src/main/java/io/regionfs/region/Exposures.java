@@ -122,7 +122,7 @@ final class Exposures implements AutoCloseable {
   }
 
   private static boolean isUsable(Exposure exposure, Wanted wanted) {
-    return !exposure.withdrawn() && wanted.isMetBy(exposure.writable());
+    return !exposure.withdrawn() && wanted.isMetBy(exposure.access());
   }
 
   /**
@@ -132,17 +132,17 @@ final class Exposures implements AutoCloseable {
    * @param isDirect whether the region is direct, at any later time
    * @throws FsException ENOMEM when the device refuses
    */
-  Exposure expose(MappedChunk piece, long from, long to, boolean write, BooleanSupplier isDirect) {
+  Exposure expose(MappedChunk piece, long from, long to, Access access, BooleanSupplier isDirect) {
     makeRoom(to - from);
     boolean done = false;
     try {
       if (!piece.tryUse()) {
         throw new IllegalStateException("the piece is not in use");
       }
-      RegisteredMemory memory = register(piece, from, to - from, write);
+      RegisteredMemory memory = register(piece, from, to - from, access);
       BooleanSupplier lostPages =
           memory.isPinned() ? pins.watch(memory.address(), to - from, isDirect) : () -> false;
-      Exposure exposure = new Exposure(piece, from, write, memory, lostPages);
+      Exposure exposure = new Exposure(piece, from, access, memory, lostPages);
       synchronized (this) {
         piece.exposures().add(exposure);
         leastRecentFirst.add(exposure);
@@ -160,8 +160,7 @@ final class Exposures implements AutoCloseable {
   }
 
   @SuppressWarnings("MustBeClosedChecker") // the exposure closes it
-  private RegisteredMemory register(MappedChunk piece, long from, long length, boolean write) {
-    Access access = write ? Access.REMOTE_WRITE : Access.REMOTE_READ;
+  private RegisteredMemory register(MappedChunk piece, long from, long length, Access access) {
     try {
       return fabric.registerFile(piece.addressOf(from), length, access);
     } catch (IOException first) {

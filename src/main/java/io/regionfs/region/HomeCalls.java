@@ -25,6 +25,7 @@ import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Store;
 import io.regionfs.proto.TakeWriteLease;
+import io.regionfs.verbs.Access;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
@@ -90,9 +91,10 @@ final class HomeCalls {
 
   /**
    * @param caller the calling host, if it says who it is
-   * @param readOnly whether the calling host may not change anything
+   * @param access the most that its keys may permit
    */
-  Reply answer(HomeCall call, NodeId caller, boolean readOnly) {
+  Reply answer(HomeCall call, NodeId caller, Access access) {
+    boolean readOnly = access != Access.REMOTE_WRITE;
     if (readOnly && !isReading(call)) {
       throw new FsException(Errno.EROFS, "the calling host is a read-only host");
     }
@@ -103,7 +105,7 @@ final class HomeCalls {
         LentRegion region = mayBeNew ? memory.findOrMake(inode) : find(call);
         boolean swaps = !readOnly && region.lentSlot().attach(call.getAttach().getHasAtomics());
         return HomeReplies.attached(
-            region, inode, memory.slotPlace(region, readOnly), swaps, memory.generation());
+            region, inode, memory.slotPlace(region, access), swaps, memory.generation());
       }
       case DROP -> {
         memory.drop(inode);
@@ -128,7 +130,7 @@ final class HomeCalls {
         return files(call.getReadFiles().getInodesList());
       }
       case EXPOSE -> {
-        return expose(find(call), call, caller, readOnly);
+        return expose(find(call), call, caller, access);
       }
       case TAKE_WRITE_LEASE -> {
         TakeWriteLease ask = call.getTakeWriteLease();
@@ -308,14 +310,14 @@ final class HomeCalls {
     return HomeReplies.files(files);
   }
 
-  private static Reply expose(LentRegion region, HomeCall call, NodeId caller, boolean readOnly) {
+  private static Reply expose(LentRegion region, HomeCall call, NodeId caller, Access access) {
     Expose ask = call.getExpose();
     OffsetChecks.checkAllocation(ask.getOffset(), ask.getLength());
     region.changes().requireHome();
     if (call.getWriteLease() != 0) {
       return region
           .changes()
-          .callOfWriter(call.getWriteLease(), () -> exposed(region, ask, readOnly));
+          .callOfWriter(call.getWriteLease(), () -> exposed(region, ask, access));
     }
     if (ask.getWrite() && region.changes().copies() != null) {
       if (!ask.getKnowsCopies()) {
@@ -324,16 +326,16 @@ final class HomeCalls {
       }
       return HomeReplies.writtenHere(region);
     }
-    Reply reply = exposed(region, ask, readOnly);
+    Reply reply = exposed(region, ask, access);
     if (!ask.getWrite()) {
       region.changes().exposedTo(caller);
     }
     return reply;
   }
 
-  private static Reply exposed(LentRegion region, Expose ask, boolean readOnly) {
+  private static Reply exposed(LentRegion region, Expose ask, Access access) {
     long length = Math.min(ask.getLength(), LentRegion.MAX_EXPOSURES * MappedChunk.BYTES);
-    Wanted wanted = Wanted.of(ask.getWrite(), readOnly);
+    Wanted wanted = Wanted.of(ask.getWrite(), access);
     return HomeReplies.exposed(region, region.expose(ask.getOffset(), length, wanted));
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.region;
 
+import io.regionfs.data.CallerAccess;
 import io.regionfs.data.Regions;
 import io.regionfs.data.WriteLeases;
 import io.regionfs.model.Errno;
@@ -118,7 +119,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       count.increment();
     }
     if (calls.isQuick(call)) {
-      responder.reply(answer(request));
+      responder.reply(answer(request, responder));
       return;
     }
     try {
@@ -153,15 +154,15 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           COPY_FROM_HOME,
           CHANGE_WORD,
           RECALL_WRITE_LEASE ->
-          responder.reply(answered.once(request, () -> answer(request)));
-      default -> responder.reply(answer(request));
+          responder.reply(answered.once(request, () -> answer(request, responder)));
+      default -> responder.reply(answer(request, responder));
     }
   }
 
-  private Reply answer(Request request) {
+  private Reply answer(Request request, RpcResponder responder) {
     HomeCall call = request.getHome();
     try {
-      return calls.answer(call, new NodeId(request.getNode()), request.getReadOnly());
+      return calls.answer(call, new NodeId(request.getNode()), CallerAccess.of(request, responder));
     } catch (FsException e) {
       LOG.debug("{} of region {} refused: {}", call.getCallCase(), call.getInode(), e.getMessage());
       return HomeReplies.failure(e);

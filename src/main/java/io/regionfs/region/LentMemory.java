@@ -14,6 +14,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.CopiesChecked;
+import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
@@ -272,12 +273,12 @@ public final class LentMemory implements Regions {
   /**
    * Where another host reaches the region's slot.
    *
-   * @param readOnly whether the host may not write
+   * @param access the most that the host's key may permit
    */
-  SlotTable.Place slotPlace(LentRegion region, boolean readOnly) {
+  SlotTable.Place slotPlace(LentRegion region, Access access) {
     RegionSlot slot = region.slot();
-    return readOnly
-        ? slots.readable(slot)
+    return access != Access.REMOTE_WRITE
+        ? slots.readable(slot, access)
         : new SlotTable.Place(slot.remoteAddress(), slot.remoteKey());
   }
 

@@ -448,7 +448,7 @@ final class RegionMemory {
       // of the part that contains the position.
       long start = gap[0] + (position - gap[0]) / max * max;
       return host.exposures()
-          .expose(piece, start, Math.min(gap[1], start + max), wanted.writes(), slot::isDirect);
+          .expose(piece, start, Math.min(gap[1], start + max), wanted.access(), slot::isDirect);
     } finally {
       piece.release();
     }

@@ -15,8 +15,9 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
+import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,9 +38,11 @@ final class SlotTable implements AutoCloseable {
   @GuardedBy("this")
   private final List<RegisteredMemory> chunks = new ArrayList<>();
 
-  /** The same chunks for hosts that may not write; null until such a host needs one. */
+  /** The same chunks for hosts that may not write, once such a host has needed them. */
   @GuardedBy("this")
-  private final List<@Nullable RegisteredMemory> readable = new ArrayList<>();
+  private final Map<ReadableChunk, RegisteredMemory> readable = new HashMap<>();
+
+  private record ReadableChunk(int index, Access access) {}
 
   @GuardedBy("this")
   private final BitSet occupied = new BitSet();
@@ -129,12 +132,12 @@ final class SlotTable implements AutoCloseable {
    * @throws FsException ENOMEM when it cannot be registered
    */
   @SuppressWarnings("MustBeClosedChecker") // closed with the table
-  synchronized Place readable(RegionSlot slot) {
+  synchronized Place readable(RegionSlot slot, Access access) {
     int index = slot.index() / CHUNK_SLOTS;
-    RegisteredMemory memory = readable.get(index);
+    RegisteredMemory memory = readable.get(new ReadableChunk(index, access));
     if (memory == null) {
-      memory = register(chunks.get(index).address(), Access.REMOTE_READ);
-      readable.set(index, memory);
+      memory = register(chunks.get(index).address(), access);
+      readable.put(new ReadableChunk(index, access), memory);
     }
     long offset = (long) (slot.index() % CHUNK_SLOTS) * Slot.BYTES;
     return new Place(memory.remoteAddress() + offset, memory.remoteKey());
@@ -190,7 +193,6 @@ final class SlotTable implements AutoCloseable {
     }
     try {
       chunks.add(register(address, Access.REMOTE_WRITE));
-      readable.add(null);
     } catch (FsException e) {
       C.munmap(address, CHUNK_BYTES);
       throw e;
@@ -204,11 +206,7 @@ final class SlotTable implements AutoCloseable {
       return;
     }
     closed = true;
-    for (RegisteredMemory memory : readable) {
-      if (memory != null) {
-        memory.close();
-      }
-    }
+    readable.values().forEach(RegisteredMemory::close);
     readable.clear();
     for (RegisteredMemory chunk : chunks) {
       chunk.close();

@@ -1,32 +1,44 @@
 package io.regionfs.region;
 
+import io.regionfs.verbs.Access;
+
 /** What another host wants to do with memory that is exposed to it. */
 enum Wanted {
   /** A key that also permits writing will do, if there is one. */
-  READ,
-  WRITE,
+  READ(Access.REMOTE_READ),
+  WRITE(Access.REMOTE_WRITE),
   /** The key must not permit writing. */
-  ONLY_READ;
+  ONLY_READ(Access.REMOTE_READ),
+  /** The key must work on the connection of a read-only host. */
+  READ_AS_READ_ONLY_HOST(Access.READ_ONLY_HOSTS);
 
-  static Wanted of(boolean write, boolean readOnlyHost) {
-    if (readOnlyHost) {
-      return ONLY_READ;
-    }
-    return write ? WRITE : READ;
+  private final Access access;
+
+  Wanted(Access access) {
+    this.access = access;
+  }
+
+  /**
+   * @param most the most that the host's keys may permit
+   */
+  static Wanted of(boolean write, Access most) {
+    return switch (most) {
+      case REMOTE_WRITE -> write ? WRITE : READ;
+      case READ_ONLY_HOSTS -> READ_AS_READ_ONLY_HOST;
+      case REMOTE_READ, LOCAL -> ONLY_READ;
+    };
   }
 
   boolean writes() {
     return this == WRITE;
   }
 
-  /**
-   * @param writable whether the key permits writing
-   */
-  boolean isMetBy(boolean writable) {
-    return switch (this) {
-      case READ -> true;
-      case WRITE -> writable;
-      case ONLY_READ -> !writable;
-    };
+  /** What a new key permits. */
+  Access access() {
+    return access;
+  }
+
+  boolean isMetBy(Access existing) {
+    return existing == access || (this == READ && existing == Access.REMOTE_WRITE);
   }
 }

@@ -72,6 +72,11 @@ public final class GuardedHandler implements RpcHandler {
     }
 
     @Override
+    public boolean isToReadOnlyHost() {
+      return readOnly;
+    }
+
+    @Override
     public void reply(Reply reply) {
       if (!replied.compareAndSet(false, true)) {
         LOG.error("a second reply to one request was dropped: {}", reply.getResultCase());

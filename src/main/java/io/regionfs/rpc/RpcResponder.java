@@ -10,4 +10,12 @@ public interface RpcResponder {
    * never throws.
    */
   void reply(Reply reply);
+
+  /**
+   * Whether the caller has proved only the secret of read-only hosts. Other callers may mark their
+   * requests as read-only too, of their own accord.
+   */
+  default boolean isToReadOnlyHost() {
+    return false;
+  }
 }

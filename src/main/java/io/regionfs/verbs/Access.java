@@ -8,6 +8,12 @@ public enum Access {
    */
   LOCAL,
   REMOTE_READ,
+  /**
+   * Read, for peers that know only the secret of read-only hosts. Their connections have a
+   * protection domain of their own, because keys can be guessed: many devices count them up. Such
+   * peers reach no other memory, and other peers do not reach this memory.
+   */
+  READ_ONLY_HOSTS,
   /** Read, write and atomics. */
   REMOTE_WRITE
 }

@@ -19,6 +19,7 @@ class MappedMemoryTest {
           assertThat(MappedMemory.copy(other, missing, bytes)).isFalse();
           assertThat(MappedMemory.copy(missing, other, bytes)).isFalse();
           assertThat(MappedMemory.copy(other, missing - 1, bytes + 1)).isFalse();
+          assertThat(MappedMemory.put(missing, new byte[bytes])).isFalse();
           assertThat(MappedMemory.clear(missing, bytes)).isFalse();
           assertThat(MappedMemory.clear(present, bytes)).isTrue();
         }

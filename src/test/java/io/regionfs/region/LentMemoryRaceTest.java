@@ -7,6 +7,7 @@ import io.regionfs.data.Region;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
+import io.regionfs.verbs.Access;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -66,7 +67,10 @@ class LentMemoryRaceTest {
       Step expose =
           (same, buffer, random) -> {
             long offset = random.nextInt(REGION_BYTES);
-            Wanted wanted = Wanted.of(random.nextBoolean(), random.nextInt(4) == 0);
+            Wanted wanted =
+                Wanted.of(
+                    random.nextBoolean(),
+                    random.nextInt(4) == 0 ? Access.REMOTE_READ : Access.REMOTE_WRITE);
             LentRegion.Exposed exposed = lent.expose(offset, 100_000, wanted);
             assertThat(exposed.coveredTo()).isGreaterThan(offset);
           };

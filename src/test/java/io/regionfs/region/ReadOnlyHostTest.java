@@ -25,6 +25,7 @@ import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeWriteLease;
 import io.regionfs.proto.Truncate;
 import io.regionfs.proto.WriteLeaseEnd;
+import io.regionfs.rpc.GuardedHandler;
 import io.regionfs.verbs.Access;
 import java.util.EnumSet;
 import java.util.List;
@@ -80,6 +81,18 @@ class ReadOnlyHostTest {
     assertThat(FakeFabric.local(ofReader.getSlotAddress()))
         .isEqualTo(FakeFabric.local(ofWriter.getSlotAddress()));
     assertThat(ofReader.getStat().getSize()).isEqualTo(MIB);
+  }
+
+  @Test
+  void withOnlyTheReadOnlySecretItGetsKeysOfItsOwnDomain() throws Exception {
+    HomeCallSender proven = new HomeCallSender(GuardedHandler.ofReadOnlyHosts(handler), 3);
+    Exposure ofOthers = reader.exposeOne(1, 0, MIB, false);
+    Exposure own = proven.exposeOne(1, 0, MIB, false);
+    Attached slot = proven.ask(HomeCallSender.attach(1, false)).getAttached();
+    assertThat(accessOf(own.getKey())).isEqualTo(Access.READ_ONLY_HOSTS);
+    assertThat(accessOf(slot.getSlotKey())).isEqualTo(Access.READ_ONLY_HOSTS);
+    assertThat(writer.exposeOne(1, 0, MIB, false)).isEqualTo(ofOthers);
+    proven.refuses(Errno.EROFS, HomeCallSender.exposing(1, 0, 1, true));
   }
 
   @Test

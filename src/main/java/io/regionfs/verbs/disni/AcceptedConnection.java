@@ -12,6 +12,7 @@ final class AcceptedConnection {
   final RdmaCmId id;
   private final @Nullable ConnectRequestData introduction;
   private final int queuePair;
+  private final HeartbeatTable pulses;
   private final long pulse;
   private final long patienceNanos;
   private volatile boolean failed;
@@ -21,17 +22,20 @@ final class AcceptedConnection {
   /**
    * @param introduction null if the peer is no RegionFS fabric
    * @param queuePair the number of its queue pair
+   * @param pulses the table that has the pulse
    * @param pulse address of the word that the peer increments; 0 if it sends no heartbeat
    */
   AcceptedConnection(
       RdmaCmId id,
       @Nullable ConnectRequestData introduction,
       int queuePair,
+      HeartbeatTable pulses,
       long pulse,
       HeartbeatTimes times) {
     this.id = id;
     this.introduction = introduction;
     this.queuePair = queuePair;
+    this.pulses = pulses;
     this.pulse = pulse;
     this.patienceNanos = times.patience().toNanos();
   }
@@ -54,8 +58,9 @@ final class AcceptedConnection {
     return introduction != null && fences.made(introduction);
   }
 
-  long pulse() {
-    return pulse;
+  /** The queue pair must have been destroyed before. */
+  void giveBackPulse() {
+    pulses.giveBack(pulse);
   }
 
   boolean isEndedBy(ConnectRequestData other) {

@@ -27,10 +27,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The fabric of the device that has a given address. All its memory and connections share one
- * protection domain. DiSNI's endpoint groups are not used: they poll in threads of their own, and
- * wait for ever when a peer refuses. Thread-safe. Closing the fabric also closes its listeners,
- * connections and registrations.
+ * The fabric of the device that has a given address. Its memory and connections share one
+ * protection domain, except those of read-only hosts ({@link Access#READ_ONLY_HOSTS}). DiSNI's
+ * endpoint groups are not used: they poll in threads of their own, and wait for ever when a peer
+ * refuses. Thread-safe. Closing the fabric also closes its listeners, connections and
+ * registrations.
  */
 public final class DisniFabric implements Fabric {
   private static final Logger LOG = LoggerFactory.getLogger(DisniFabric.class);
@@ -157,8 +158,12 @@ public final class DisniFabric implements Fabric {
 
   /** Makes a table for the pulses of a listener's connections. */
   @MustBeClosed
-  HeartbeatTable pulseTable() throws IOException {
-    return HeartbeatTable.forPeers(registrar);
+  HeartbeatTable pulseTable(boolean ofReadOnlyHosts) throws IOException {
+    return HeartbeatTable.forPeers(registrar(ofReadOnlyHosts));
+  }
+
+  private Registrar registrar(boolean ofReadOnlyHosts) {
+    return ofReadOnlyHosts ? registrar.in(device.readOnlyDomain()) : registrar;
   }
 
   /** The heartbeat words of the connections that this host has opened. */
@@ -207,7 +212,8 @@ public final class DisniFabric implements Fabric {
     }
     requireOpen();
     Registration registration =
-        registrar.register(address, length, access, ofFile, memory.size(), registeredBytes.get());
+        registrar(access == Access.READ_ONLY_HOSTS)
+            .register(address, length, access, ofFile, memory.size(), registeredBytes.get());
     DisniMemory made = new DisniMemory(this, registration, address, length, access);
     memory.add(made);
     registeredBytes.addAndGet(length);
@@ -258,6 +264,12 @@ public final class DisniFabric implements Fabric {
 
   IbvQP createQueuePair(RdmaCmId id, CompletionQueue completions, int depth) throws IOException {
     return QueuePairs.make(id, device.domain(), completions, depth);
+  }
+
+  /** Makes the queue pair of an accepted connection, to which nothing is ever posted. */
+  IbvQP createPassiveQueuePair(RdmaCmId id, CompletionQueue completions, boolean ofReadOnlyHost)
+      throws IOException {
+    return QueuePairs.make(id, registrar(ofReadOnlyHost).domain(), completions, 1);
   }
 
   void forget(DisniConnection connection) {

@@ -20,14 +20,15 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Accepts all connection requests. Each connection gets a queue pair in the fabric's protection
- * domain. Nothing is ever posted to these queue pairs, so they share one completion queue, which
- * stays empty. One thread handles all events of the listener and its connections. Only this thread
- * accepts and drops connections.
+ * Accepts all connection requests. Each connection gets a queue pair in the protection domain that
+ * its proof entitles it to. Nothing is ever posted to these queue pairs, so they share one
+ * completion queue, which stays empty. One thread handles all events of the listener and its
+ * connections. Only this thread accepts and drops connections.
  *
  * <p>The listener drops a connection in these cases:
  *
@@ -51,6 +52,10 @@ final class DisniListener implements FabricListener {
   private final CompletionQueue completions;
   private final InetSocketAddress address;
   private final HeartbeatTable pulses;
+
+  /** Null until a read-only host connects. Used only by the listener's thread. */
+  private @Nullable HeartbeatTable readOnlyPulses;
+
   private final ConnectionGate gate;
   private final Map<RdmaCmId, AcceptedConnection> accepted = new ConcurrentHashMap<>();
   private final AtomicBoolean closed = new AtomicBoolean();
@@ -84,7 +89,7 @@ final class DisniListener implements FabricListener {
       id.bindAddr(address);
       id.listen(BACKLOG);
       InetSocketAddress bound = (InetSocketAddress) id.getSource();
-      pulses = fabric.pulseTable();
+      pulses = fabric.pulseTable(false);
       CompletionQueue completions = CompletionQueue.open(fabric.context(), 16);
       DisniListener listener = new DisniListener(fabric, events, id, completions, pulses, bound);
       listener.thread.start();
@@ -162,6 +167,9 @@ final class DisniListener implements FabricListener {
     } finally {
       accepted.keySet().forEach(this::drop);
       pulses.close();
+      if (readOnlyPulses != null) {
+        readOnlyPulses.close();
+      }
       completions.close();
       destroy(id);
       DisniConnection.closeChannel(events);
@@ -196,25 +204,40 @@ final class DisniListener implements FabricListener {
     if (introduction != null) {
       dropIf(before -> before.isEndedBy(introduction), "its peer has given it up");
     }
-    long pulse = introduction == null ? 0 : pulses.take();
-    boolean hasQueuePair = false;
     try {
-      int number = fabric.createQueuePair(connection, completions, 1).getQp_num();
-      hasQueuePair = true;
-      accepted.put(
-          connection,
-          new AcceptedConnection(connection, introduction, number, pulse, fabric.pulse()));
-      AcceptData answer = new AcceptData(pulses.remoteAddress(pulse), pulses.remoteKey());
-      PrivateData.accept(connection, CmEvents.parameters(), admission.accept(answer.encode()));
+      accept(connection, admission, introduction);
     } catch (IOException e) {
       LOG.warn("A connection at {} could not be accepted: {}", address, e.getMessage());
-      if (hasQueuePair) {
+      if (accepted.containsKey(connection)) {
         drop(connection);
       } else {
-        pulses.giveBack(pulse);
         destroy(connection); // rejects the connection request
       }
     }
+  }
+
+  private void accept(
+      RdmaCmId connection,
+      ServerProof.Admission admission,
+      @Nullable ConnectRequestData introduction)
+      throws IOException {
+    boolean readOnly = admission.isReadOnly();
+    HeartbeatTable table = readOnly ? readOnlyPulses() : pulses;
+    int number = fabric.createPassiveQueuePair(connection, completions, readOnly).getQp_num();
+    long pulse = introduction == null ? 0 : table.take();
+    accepted.put(
+        connection,
+        new AcceptedConnection(connection, introduction, number, table, pulse, fabric.pulse()));
+    AcceptData answer = new AcceptData(table.remoteAddress(pulse), table.remoteKey());
+    PrivateData.accept(connection, CmEvents.parameters(), admission.accept(answer.encode()));
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // closed when the thread ends
+  private HeartbeatTable readOnlyPulses() throws IOException {
+    if (readOnlyPulses == null) {
+      readOnlyPulses = fabric.pulseTable(true);
+    }
+    return readOnlyPulses;
   }
 
   private void dropIf(Predicate<AcceptedConnection> condition, String why) {
@@ -241,7 +264,7 @@ final class DisniListener implements FabricListener {
     } catch (IOException e) {
       LOG.warn("The queue pair of an accepted connection could not be destroyed", e);
     }
-    pulses.giveBack(dropped.pulse());
+    dropped.giveBackPulse();
     destroy(connection);
     accepted.remove(connection);
   }

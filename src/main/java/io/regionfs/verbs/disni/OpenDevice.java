@@ -17,9 +17,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The open device at an address, with a protection domain. An identifier that is bound to the
- * address keeps the device open. It must be closed after everything that was made in the domain.
+ * The open device at an address, with its protection domains. An identifier that is bound to the
+ * address keeps the device open. It must be closed after everything that was made in the domains.
  *
+ * @param readOnlyDomain for the connections of read-only hosts, and the memory that they may reach
  * @param nativeDevice null if it is the software device
  * @param obstacle see {@link SoftIwarp}
  */
@@ -28,6 +29,7 @@ record OpenDevice(
     RdmaCmId id,
     IbvContext context,
     IbvPd domain,
+    IbvPd readOnlyDomain,
     @Nullable NativeDevice nativeDevice,
     DeviceLimits limits,
     @Nullable CompletionQueue obstacle)
@@ -49,6 +51,7 @@ record OpenDevice(
     }
     RdmaCmId id = null;
     CompletionQueue obstacle = null;
+    IbvPd domain = null;
     try {
       id = channel.createId(RdmaCm.RDMA_PS_TCP);
       id.bindAddr(new InetSocketAddress(address, 0));
@@ -60,9 +63,13 @@ record OpenDevice(
       DeviceLimits limits = nativeDevice == null ? softLimits(context) : nativeDevice.limits();
       QueuePairs.requireRoom(limits);
       obstacle = SoftIwarp.obstacle(context, limits);
+      domain = context.allocPd();
       return new OpenDevice(
-          channel, id, context, context.allocPd(), nativeDevice, limits, obstacle);
+          channel, id, context, domain, context.allocPd(), nativeDevice, limits, obstacle);
     } catch (IOException e) {
+      if (domain != null) {
+        free(domain);
+      }
       if (obstacle != null) {
         obstacle.close();
       }
@@ -102,16 +109,21 @@ record OpenDevice(
     if (obstacle != null) {
       obstacle.close();
     }
-    try {
-      domain.deallocPd();
-    } catch (Exception e) { // what DiSNI declares
-      LOG.warn("A protection domain could not be freed", e);
-    }
+    free(domain);
+    free(readOnlyDomain);
     try {
       id.destroyId();
     } catch (IOException e) {
       LOG.warn("The device could not be closed", e);
     }
     DisniConnection.closeChannel(channel);
+  }
+
+  private static void free(IbvPd domain) {
+    try {
+      domain.deallocPd();
+    } catch (Exception e) { // what DiSNI declares
+      LOG.warn("A protection domain could not be freed", e);
+    }
   }
 }

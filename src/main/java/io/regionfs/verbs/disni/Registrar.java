@@ -54,6 +54,11 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
     return first > major || (first == major && Integer.parseInt(numbers.group(2)) >= minor);
   }
 
+  /** The same for another protection domain. */
+  Registrar in(IbvPd other) {
+    return new Registrar(other, limits, onDemand, takesAddresses);
+  }
+
   /** A registrar that always pins, for memory in constant use. */
   Registrar pinned() {
     return new Registrar(domain, limits, false, takesAddresses);
@@ -138,7 +143,7 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
         switch (access) {
           case LOCAL ->
               limits.isIwarp() ? LOCAL_WRITE | IbvMr.IBV_ACCESS_REMOTE_WRITE : LOCAL_WRITE;
-          case REMOTE_READ -> REMOTE_READ;
+          case REMOTE_READ, READ_ONLY_HOSTS -> REMOTE_READ;
           case REMOTE_WRITE ->
               limits.atomics() == Atomics.NONE
                   ? REMOTE_WRITE

@@ -43,6 +43,12 @@ class DisniSecretFabricTest extends FabricContract {
     refuses(ClusterSecret.none(), secret, "it has no secret");
   }
 
+  @Test
+  @SuppressWarnings("MustBeClosedChecker") // closed by the check
+  void aReadOnlyHostCannotUseTheKeyOfWritableMemory() throws Exception {
+    ReadOnlyKeys.check(known -> open(address(), known), address());
+  }
+
   private void refuses(ClusterSecret homes, ClusterSecret borrowers, String why)
       throws IOException, InterruptedException {
     try (Fabric home = open(address(), homes);

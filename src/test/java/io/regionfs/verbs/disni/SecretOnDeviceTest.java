@@ -114,6 +114,12 @@ class SecretOnDeviceTest {
     }
   }
 
+  @Test
+  @SuppressWarnings("MustBeClosedChecker") // closed by the check
+  void aReadOnlyHostCannotUseTheKeyOfWritableMemory() throws Exception {
+    ReadOnlyKeys.check(known -> fabric(known), RdmaUnderTest.address());
+  }
+
   private static void refuses(FabricListener listener, ClusterSecret known, String why)
       throws IOException {
     try (Fabric borrower = fabric(known)) {
