@@ -16,9 +16,8 @@ public final class MappedMemory {
   /** Receives the byte that {@link #isPresent} reads. */
   private static final long SINK = Memory.allocate(1);
 
-  /** Always 0. It is not final, so that the compiler cannot know. */
-  @SuppressWarnings("FieldCanBeFinal")
-  private static int none;
+  /** A zero that the compiler cannot know. */
+  private static final int[] NONE = {0};
 
   static {
     Memory.fill(ZEROS, ZERO_BYTES, (byte) 0);
@@ -32,7 +31,7 @@ public final class MappedMemory {
    */
   public static void raisePendingFault() {
     // The interpreter and both compilers leave arrays with several dimensions to the runtime.
-    byte[][] unused = new byte[none][none];
+    byte[][] unused = new byte[NONE[0]][NONE[0]];
   }
 
   /** Returns false if a page is missing. Any part of the bytes may have been copied then. */
