@@ -79,7 +79,9 @@ class FabricOptionsTest {
 
     Path other = Files.copy(ofMount, directory.resolve("s"), StandardCopyOption.COPY_ATTRIBUTES);
     One one = new One();
-    new CommandLine(one).setCaseInsensitiveEnumValuesAllowed(true).parseArgs("--secret-file", other.toString());
+    new CommandLine(one)
+        .setCaseInsensitiveEnumValuesAllowed(true)
+        .parseArgs("--secret-file", other.toString());
     one.fabric.adopt(mount);
     assertThat(one.fabric.secretFile()).isEqualTo(other);
   }
