@@ -4,6 +4,7 @@ import io.regionfs.client.Addresses;
 import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.Directories;
 import io.regionfs.daemon.HugePageUse;
+import io.regionfs.daemon.LogoutCleanup;
 import io.regionfs.daemon.MountDirectory;
 import io.regionfs.daemon.MountFlags;
 import io.regionfs.daemon.Node;
@@ -208,6 +209,10 @@ final class MountCommand implements Callable<Integer> {
       throw new CommandException(Architecture.refusal());
     }
     Path state = Directories.makePrivate(node.stateDirectory());
+    String logout = inBackground ? "" : LogoutCleanup.warningFor(node);
+    if (!logout.isEmpty()) {
+      say(logout);
+    }
     if (foreground || inBackground) {
       return DaemonRunner.run(() -> Node.start(node), inBackground, state);
     }

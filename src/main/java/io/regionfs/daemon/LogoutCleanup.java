@@ -6,7 +6,6 @@ import io.regionfs.posix.ShellWords;
 import io.regionfs.posix.Users;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -14,8 +13,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Knows whether systemd-logind deletes lent memory when a user's last session ends. It removes
@@ -25,25 +22,23 @@ import org.slf4j.LoggerFactory;
  * @param root the directory that is taken for /; tests use their own
  */
 public record LogoutCleanup(Path root, int uid) {
-  private static final Logger LOG = LoggerFactory.getLogger(LogoutCleanup.class);
   private static final int LAST_SYSTEM_USER = 999;
 
   /** A file in one of them hides those of its name in the later ones. */
   private static final List<String> CONFIGURATION =
       List.of("etc/systemd", "run/systemd", "usr/local/lib/systemd", "usr/lib/systemd");
 
-  /** The warning for the memory of this node, which is logged too; empty: there is none. */
-  static String check(NodeOptions node) throws IOException {
+  /** The warning for the memory of a node that this user starts; empty: there is none. */
+  public static String warningFor(NodeOptions node) {
     if (node.flags().readOnlyHost()) {
       return "";
     }
-    String warning =
-        new LogoutCleanup(Path.of("/"), Processes.ownUser())
-            .warning(node.memoryDirectory().toRealPath());
-    if (!warning.isEmpty()) {
-      LOG.warn("{}", warning);
+    try {
+      return new LogoutCleanup(Path.of("/"), Processes.ownUser())
+          .warning(node.memoryDirectory().toRealPath());
+    } catch (IOException e) {
+      return ""; // the node refuses this directory, and says why
     }
-    return warning;
   }
 
   /**
@@ -95,13 +90,13 @@ public record LogoutCleanup(Path root, int uid) {
         .filter(Files::exists)
         .findFirst()
         .ifPresent(files::add);
-    Map<Path, Path> dropIns = new TreeMap<>();
+    Map<String, Path> dropIns = new TreeMap<>();
     for (String directory : CONFIGURATION) {
-      try (DirectoryStream<Path> found =
-          Files.newDirectoryStream(root.resolve(directory).resolve("logind.conf.d"), "*.conf")) {
-        found.forEach(file -> dropIns.putIfAbsent(file.getFileName(), file));
-      } catch (IOException e) {
-        LOG.debug("no settings of logind in {}", directory, e);
+      String[] names = root.resolve(directory).resolve("logind.conf.d").toFile().list();
+      for (String name : names == null ? new String[0] : names) {
+        if (name.endsWith(".conf")) {
+          dropIns.putIfAbsent(name, root.resolve(directory + "/logind.conf.d/" + name));
+        }
       }
     }
     files.addAll(dropIns.values());
@@ -112,8 +107,7 @@ public record LogoutCleanup(Path root, int uid) {
     try {
       return Files.readAllLines(file, StandardCharsets.ISO_8859_1);
     } catch (IOException e) {
-      LOG.debug("cannot read {}", file, e);
-      return List.of();
+      return List.of(); // masked by a link to nothing, or only for root
     }
   }
 }
