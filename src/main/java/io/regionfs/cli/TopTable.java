@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import io.regionfs.posix.TerminalText;
 import io.regionfs.daemon.Sizes;
 import java.time.Instant;
 import java.time.LocalTime;
@@ -184,24 +185,7 @@ final class TopTable {
 
   /** Without characters that a terminal would obey, which names may contain. */
   static String printable(@Nullable Object text) {
-    return String.valueOf(text)
-        .codePoints()
-        .map(c -> isPrinted(c) ? c : '?')
-        .collect(StringBuilder::new, StringBuilder::appendCodePoint, StringBuilder::append)
-        .toString();
-  }
-
-  private static boolean isPrinted(int character) {
-    return switch (Character.getType(character)) {
-      case Character.CONTROL,
-          Character.FORMAT,
-          Character.LINE_SEPARATOR,
-          Character.PARAGRAPH_SEPARATOR,
-          Character.SURROGATE,
-          Character.UNASSIGNED ->
-          false;
-      default -> true;
-    };
+    return TerminalText.escape(text);
   }
 
   private static String count(double value) {

@@ -297,7 +297,8 @@ public final class Node implements ServingProcess {
             quotaControl,
             treeControl,
             new MoveControl(ofCommands, transport, activity::readsAndWrites),
-            replicas);
+            replicas,
+            options);
     lifetimes.add("control", new ControlServer(entry.controlSocket(), commands));
     lifetimes.add("entry", () -> running.remove(entry));
     running.add(entry);

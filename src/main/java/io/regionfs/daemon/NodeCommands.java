@@ -1,5 +1,7 @@
 package io.regionfs.daemon;
 
+import java.util.Objects;
+import java.util.HashMap;
 import io.regionfs.client.Addresses;
 import java.net.InetSocketAddress;
 import java.util.List;
@@ -14,7 +16,8 @@ record NodeCommands(
     QuotaControl quotas,
     TreeControl tree,
     MoveControl moves,
-    List<InetSocketAddress> replicas)
+    List<InetSocketAddress> replicas,
+    NodeOptions options)
     implements ControlServer.Commands {
   @Override
   public Map<String, @Nullable Object> answer(
@@ -33,8 +36,19 @@ record NodeCommands(
       case "move" -> moves.move(request);
       case "drain" -> moves.drain(request);
       case "host-forget" -> tree.forget(request);
-      case "replicas" -> Map.of("addresses", replicas.stream().map(Addresses::text).toList());
+      case "replicas" -> service();
       default -> throw new CommandException("this node knows no command " + command);
     };
+  }
+
+  /** Where the metadata service is, and how this node reaches it. The secret is only named. */
+  private Map<String, @Nullable Object> service() {
+    Map<String, @Nullable Object> answer = new HashMap<>();
+    answer.put("addresses", replicas.stream().map(Addresses::text).toList());
+    answer.put("secretFile", Objects.toString(options.secretFile(), null));
+    answer.put("encrypts", options.fabric().encrypts());
+    answer.put("fabric", options.fabric().wish().name());
+    answer.put("rdmaDevice", Objects.toString(options.fabric().device(), null));
+    return answer;
   }
 }

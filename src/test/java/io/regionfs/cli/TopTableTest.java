@@ -62,7 +62,7 @@ class TopTableTest {
   @Test
   void namesCannotCommandTheTerminal() {
     List<String> lines = texts(TopTable.Order.NAME, false, 0);
-    assertThat(lines).anySatisfy(line -> assertThat(line).endsWith("/x?[31m?y?<b>"));
+    assertThat(lines).anySatisfy(line -> assertThat(line).endsWith("/x\\u001b[31m\\ny\\u202e<b>"));
     assertThat(lines).anySatisfy(line -> assertThat(line).endsWith("inode 6"));
   }
 
