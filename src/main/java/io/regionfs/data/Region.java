@@ -23,8 +23,8 @@ public interface Region extends AutoCloseable {
   /**
    * Writes {@code length} bytes, starting {@code position} bytes into the buffer. The size grows
    * only after the data is in place. mtime and ctime become the current time. If the clock of the
-   * host that sets them is behind the last ctime, they become a little later than the last ctime,
-   * so times never run backwards.
+   * host that sets them is up to a minute behind the last ctime, they become a little later than
+   * the last ctime: see {@link io.regionfs.model.ChangeTimes}.
    */
   void write(long offset, TransferBuffer source, int position, int length);
 

@@ -1,5 +1,6 @@
 package io.regionfs.data;
 
+import io.regionfs.model.ChangeTimes;
 import java.time.Instant;
 
 /**
@@ -114,9 +115,9 @@ public final class Slot {
         Math.floorDiv(nanos, NANOS_PER_SECOND), Math.floorMod(nanos, NANOS_PER_SECOND));
   }
 
-  /** The time of a change: now, or just after the last change if the clock is behind that. */
+  /** The time of a change, by the rule of {@link ChangeTimes}. */
   public static long after(long lastChange, long now) {
-    return now > lastChange || lastChange == Long.MAX_VALUE ? now : lastChange + 1;
+    return ChangeTimes.after(lastChange, now);
   }
 
   /**

@@ -2,6 +2,7 @@ package io.regionfs.delegation;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.DelegatedDirectories.Service;
+import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.Command;
@@ -53,6 +54,9 @@ final class CommandSender implements AutoCloseable {
 
     /** The service has committed everything. */
     void committed();
+
+    /** The service has told its time, in a call that took so long. Both are nanoseconds. */
+    void heard(long time, long callNanos);
 
     /** Others may have used the directories, so this node has none any more. */
     void lost();
@@ -450,6 +454,7 @@ final class CommandSender implements AutoCloseable {
   private @Nullable Reply call(Operation.Builder operation) throws InterruptedException {
     Reply reply = null;
     FsException failure = null;
+    long start = System.nanoTime();
     lock.unlock();
     try {
       reply = service.send(operation);
@@ -460,6 +465,9 @@ final class CommandSender implements AutoCloseable {
     }
     if (failure != null && failure.errno() == Errno.ENOENT) {
       return Reply.newBuilder().setErrno(Errno.ENOENT.code()).build();
+    }
+    if (reply != null && reply.hasClock()) {
+      directories.heard(Messages.nanos(reply.getClock()), System.nanoTime() - start);
     }
     refused(failure);
     if (failure != null) {

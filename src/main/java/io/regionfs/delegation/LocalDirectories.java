@@ -21,7 +21,7 @@ import io.regionfs.proto.SnapshotInode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -61,7 +61,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class LocalDirectories implements DelegatedDirectories, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LocalDirectories.class);
-  private static final long LONGEST_REPLY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
   private static final long MOST_INODES = 500_000;
 
   /** How long calls that may concern a directory that is being acquired wait for that. */
@@ -108,12 +108,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   /** Whether any directory is delegated; read without the lock. */
   private volatile boolean any;
 
-  /** The time of the service minus that of this host, as the newest directory told. */
   @GuardedBy("sender.lock")
-  private long ahead;
-
-  @GuardedBy("sender.lock")
-  private long lastStamp;
+  private final ServiceClock clock = new ServiceClock(InstantSource.system(), System::nanoTime);
 
   /** The acquisition of an existing directory, which is in progress. */
   private static final class Acquisition {
@@ -184,6 +180,11 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     }
 
     @Override
+    public void heard(long time, long callNanos) {
+      clock.heard(time, callNanos);
+    }
+
+    @Override
     public void lost() {
       names = new DelegatedNamespace(node);
       any = false;
@@ -218,29 +219,12 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       } else {
         names.add(directory);
         any = true;
-        heard(directory.getCtime());
+        clock.heard(directory.getCtime(), 0);
+        sender.progressed();
       }
     } finally {
       sender.lock.unlock();
     }
-  }
-
-  /**
-   * @param time of the service, a moment ago
-   */
-  @GuardedBy("sender.lock")
-  private void heard(long time) {
-    ahead = difference(time - nanosNow());
-    sender.progressed();
-  }
-
-  /**
-   * How far the service's clock is ahead of this host's. A time in a reply is some milliseconds
-   * old, so a small difference means nothing. If both clocks agree, the times of all files are in
-   * the order of their changes, whoever gave them.
-   */
-  private static long difference(long seen) {
-    return seen < 0 && seen > -LONGEST_REPLY_NANOS ? 0 : seen;
   }
 
   // ---- users with a quota
@@ -313,6 +297,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   /** Asks for a directory. Releases the lock during the calls. */
   @GuardedBy("sender.lock")
   private void acquire(long directory) {
+    long start = System.nanoTime();
     Acquisition mine = new Acquisition(directory, sender.journalId());
     acquisition = mine;
     Acquired acquired = Acquired.getDefaultInstance();
@@ -339,25 +324,15 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     } else {
       names.add(part);
       any = true;
-      lastStamp = Math.max(lastStamp, acquired.getTime());
+      clock.heard(acquired.getTime(), now - start);
       sender.progressed();
     }
   }
 
   private Acquired ask(Acquisition asked) {
-    long start = System.nanoTime();
     Acquire.Builder acquire =
         Acquire.newBuilder().setNode(node).setJournal(asked.journal).setDirectory(asked.directory);
-    Acquired acquired = service.send(Operation.newBuilder().setAcquire(acquire)).getAcquired();
-    if (acquired.getDirectory() != 0 && System.nanoTime() - start < LONGEST_REPLY_NANOS) {
-      sender.lock.lock();
-      try {
-        heard(acquired.getTime());
-      } finally {
-        sender.lock.unlock();
-      }
-    }
-    return acquired;
+    return service.send(Operation.newBuilder().setAcquire(acquire)).getAcquired();
   }
 
   private DelegatedPart contentsOf(long directory) {
@@ -509,7 +484,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   @GuardedBy("sender.lock")
   private Reply apply(Operation operation, long start) {
     Command.Builder command =
-        Command.newBuilder().setOperation(operation).setStamp(Messages.time(nextStamp()));
+        Command.newBuilder().setOperation(operation).setStamp(Messages.time(clock.nextStamp()));
     if (operation.hasCreate()) {
       command.setNewInode(sender.takeNumber());
     }
@@ -542,17 +517,6 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     } catch (FsException e) {
       LOG.debug("The open that follows fails, too", e);
     }
-  }
-
-  private static long nanosNow() {
-    return Messages.nanos(Messages.time(Instant.now()));
-  }
-
-  @GuardedBy("sender.lock")
-  private long nextStamp() {
-    long now = nanosNow();
-    lastStamp = Math.max(lastStamp + 1, now + ahead);
-    return lastStamp;
   }
 
   // ---- returning directories

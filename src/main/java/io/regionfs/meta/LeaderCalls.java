@@ -152,6 +152,7 @@ final class LeaderCalls implements AutoCloseable {
       request
           .setVersion(MetadataProtocol.VERSION)
           .setSender(sender)
+          .setRevision(Revision.LATEST)
           .setClientId(open.id())
           .setSequence(sequence)
           .setAcknowledged(sequences.acknowledged());

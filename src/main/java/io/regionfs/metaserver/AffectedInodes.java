@@ -1,8 +1,8 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.metaserver.state.NamedInodes;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.model.Errno;
-import io.regionfs.proto.Close;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
@@ -20,19 +20,11 @@ final class AffectedInodes {
 
   /** The inodes whose state the answer reveals, without the children in a listing. */
   static List<Long> in(Query query, Reply reply) {
-    return switch (query.getQueryCase()) {
-      case LOOKUP ->
-          reply.hasAttributes()
-              ? List.of(query.getLookup().getParent(), reply.getAttributes().getInode())
-              : List.of(query.getLookup().getParent());
-      case ATTRIBUTES_OF -> List.of(query.getAttributesOf());
-      case LIST -> List.of(query.getList().getDirectory());
-      case LINK_TARGET_OF -> List.of(query.getLinkTargetOf());
-      case XATTR -> List.of(query.getXattr().getInode());
-      case XATTR_NAMES_OF -> List.of(query.getXattrNamesOf());
-      case EXPORT_OF -> List.of(query.getExportOf());
-      default -> List.of();
-    };
+    long named = NamedInodes.of(query);
+    if (query.hasLookup() && reply.hasAttributes()) {
+      return List.of(named, reply.getAttributes().getInode());
+    }
+    return named == 0 ? List.of() : List.of(named);
   }
 
   /**
@@ -73,30 +65,9 @@ final class AffectedInodes {
     return kept;
   }
 
-  /** The inodes that a command names. */
+  /** The inodes that a command names, and of which its reply may reveal something. */
   static List<Long> in(Operation operation) {
-    return switch (operation.getOperationCase()) {
-      case CREATE -> List.of(operation.getCreate().getParent());
-      case LINK -> List.of(operation.getLink().getInode(), operation.getLink().getParent());
-      case REMOVE -> List.of(operation.getRemove().getParent());
-      case RENAME ->
-          List.of(operation.getRename().getOldParent(), operation.getRename().getNewParent());
-      case SET_ATTRIBUTES -> List.of(operation.getSetAttributes().getInode());
-      case OPEN -> List.of(operation.getOpen().getInode());
-      case OPEN_FILES -> operation.getOpenFiles().getInodesList();
-      case CLOSE -> List.of(operation.getClose().getInode());
-      case CLOSE_FILES ->
-          operation.getCloseFiles().getClosesList().stream().map(Close::getInode).toList();
-      case SET_XATTR -> List.of(operation.getSetXattr().getInode());
-      case REMOVE_XATTR -> List.of(operation.getRemoveXattr().getInode());
-      case SETTLE -> List.of(operation.getSettle().getInode());
-      case MOVE_FILE -> List.of(operation.getMoveFile().getInode());
-      case SET_COPIES -> List.of(operation.getSetCopies().getInode());
-      case TAKE_HOME -> List.of(operation.getTakeHome().getInode());
-      case EXPORT_FILE -> List.of(operation.getExportFile().getInode());
-      case END_EXPORT -> List.of(operation.getEndExport());
-      default -> List.of();
-    };
+    return isAboutNone(operation) ? List.of() : NamedInodes.of(operation);
   }
 
   /** Whether the command's reply reveals nothing about any inode. */

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
@@ -31,6 +32,7 @@ final class LeaderState implements AutoCloseable {
   private final DelegationRecalls delegations;
   private final AcquisitionPolicy acquisitions;
   private final Replica replica;
+  private final InstantSource wall;
   private final @Nullable OrphanReconciler reconciler;
   private final @Nullable LockGrantNotifier lockNotices;
 
@@ -46,8 +48,9 @@ final class LeaderState implements AutoCloseable {
       Clocks clocks,
       ServiceMetrics metrics) {
     this.term = term;
-    this.proposals = new Proposals(log, term, replica, clocks.wall(), metrics);
+    this.proposals = new Proposals(log, term, replica, clocks, metrics);
     this.replica = replica;
+    this.wall = clocks.wall();
     this.acquisitions =
         new AcquisitionPolicy(replica, () -> nanos(clocks.lease()), options.sharedPause());
     this.delegations = new DelegationRecalls(term, replica, nodes, acquisitions::returned);
@@ -180,6 +183,10 @@ final class LeaderState implements AutoCloseable {
               }
               if (operation.hasDelegated() && reply.getErrno() == Errno.ENOSPC.code()) {
                 delegations.refused(operation.getDelegated().getNode(), reply);
+              }
+              if (operation.hasDelegated()) {
+                return CompletableFuture.completedFuture(
+                    reply.toBuilder().setClock(Messages.time(wall.instant())).build());
               }
               return mayCoverMore(operation) && reply.getErrno() == 0
                   ? afterReturnToQuotas(request.getNode(), reply)

@@ -2,18 +2,21 @@ package io.regionfs.metaserver;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.Messages;
+import io.regionfs.meta.Revision;
+import io.regionfs.metaserver.LeaderState.Clocks;
 import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.model.ChangeTimes;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import java.time.Duration;
 import java.time.Instant;
-import java.time.InstantSource;
 import java.util.Iterator;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -23,10 +26,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stamps the commands of one leader and passes them to the log in the order of their stamps. A
- * stamp is a time later than that of every earlier command. A command that creates an inode also
- * gets the inode's number. Counting starts from the last time and number in the replica's state
- * when the term began. The log refuses stamps of an earlier term.
+ * Stamps the commands of one leader and passes them to the log in that order. A stamp follows the
+ * clock by the rule of {@link ChangeTimes}. A command that creates an inode also gets the inode's
+ * number. Counting starts from the last time and number in the replica's state when the term began.
+ * The log refuses stamps of an earlier term.
  */
 final class Proposals {
   private static final Logger LOG = LoggerFactory.getLogger(Proposals.class);
@@ -34,30 +37,34 @@ final class Proposals {
   private final ReplicatedLog log;
   private final long term;
   private final Replica replica;
-  private final InstantSource clock;
+  private final Clocks clocks;
   private final ServiceMetrics metrics;
 
   @GuardedBy("this")
   private final DeferredOpens deferred = new DeferredOpens();
 
   @GuardedBy("this")
-  private Instant lastStamp;
+  private long lastStamp;
 
   @GuardedBy("this")
   private long lastInode;
 
+  /** The time of day minus the clock that never jumps, as far as commands have told of steps. */
+  @GuardedBy("this")
+  private Duration clockOffset;
+
   /**
    * @param term the term in which this replica leads; it has applied all commands of earlier terms
    */
-  Proposals(
-      ReplicatedLog log, long term, Replica replica, InstantSource clock, ServiceMetrics metrics) {
+  Proposals(ReplicatedLog log, long term, Replica replica, Clocks clocks, ServiceMetrics metrics) {
     this.metrics = metrics;
     this.log = log;
     this.term = term;
     this.replica = replica;
-    this.clock = clock;
+    this.clocks = clocks;
+    this.clockOffset = clockOffset(clocks.wall().instant());
     this.lastInode = replica.read(Namespace::lastInode);
-    this.lastStamp = Instant.EPOCH.plusNanos(replica.read(Namespace::lastStamp));
+    this.lastStamp = replica.read(Namespace::lastStamp);
   }
 
   /**
@@ -76,6 +83,7 @@ final class Proposals {
             .setClientId(request.getClientId())
             .setSequence(request.getSequence())
             .setAcknowledged(request.getAcknowledged())
+            .setRevision(Math.min(request.getRevision(), Revision.LATEST))
             .setOperation(operation);
     return propose(command)
         .exceptionallyCompose(
@@ -125,15 +133,32 @@ final class Proposals {
 
   @GuardedBy("this")
   private CompletableFuture<Reply> send(Command.Builder command) {
-    Instant now = clock.instant();
-    lastStamp = now.isAfter(lastStamp) ? now : lastStamp.plusNanos(1);
+    Instant now = clocks.wall().instant();
+    lastStamp = ChangeTimes.after(lastStamp, Messages.nanos(Messages.time(now)));
     command.setStamp(Messages.time(lastStamp));
     if (command.getOperation().hasCreate()) {
       lastInode++;
       command.setNewInode(lastInode);
     }
+    Duration step = clockOffset(now).minus(clockOffset);
+    if (command.getRevision() >= Revision.FOLLOWS_CLOCK
+        && step.abs().toNanos() > ChangeTimes.MAX_SKEW_NANOS) {
+      command.setClockStep(step.toNanos());
+    }
     long start = System.nanoTime();
-    return metrics.timeCommit(log.propose(command.build(), term), start);
+    CompletableFuture<Reply> outcome = log.propose(command.build(), term);
+    if (command.getClockStep() != 0 && isTaken(outcome)) {
+      LOG.warn(
+          "The clock of this host was set {} by {} s",
+          step.isNegative() ? "back" : "forward",
+          step.abs().toSeconds());
+      clockOffset = clockOffset.plus(step);
+    }
+    return metrics.timeCommit(outcome, start);
+  }
+
+  private Duration clockOffset(Instant now) {
+    return Duration.between(clocks.lease().instant(), now);
   }
 
   /**

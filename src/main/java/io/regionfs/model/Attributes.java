@@ -107,10 +107,11 @@ public record Attributes(
 
   /**
    * The same inode with the size, memory and times from its home. The ctime is the later one of
-   * both.
+   * both, unless the one here is far in the future: then a wrong clock gave it.
    */
   public Attributes with(RegionStat stat) {
-    Instant changed = stat.ctime().isAfter(ctime) ? stat.ctime() : ctime;
+    Instant changed =
+        stat.ctime().isAfter(ctime) || ChangeTimes.isFarAhead(ctime) ? stat.ctime() : ctime;
     return new Attributes(
         inode,
         type,

@@ -327,10 +327,28 @@ public abstract class RegionContract {
     }
   }
 
-  /** As if this host's clock, and the home's, had been set back by an hour. */
   @Test
-  void timesNeverRunBackwardsWhateverTheClocksSay() {
-    Instant ahead = Instant.now().plusSeconds(3600);
+  void aClockThatWasFarAheadDatesNoLaterChange() {
+    try (Region region = newRegion()) {
+      bytes.write(region, 0, new byte[10]);
+      List<Runnable> changes =
+          List.of(
+              () -> bytes.write(region, 0, new byte[10]),
+              () -> bytes.write(region, 100, new byte[10]),
+              () -> region.truncate(3));
+      for (Runnable change : changes) {
+        region.noEarlierThan(Instant.now().plusSeconds(3600));
+        change.run();
+        RegionStat stat = region.stat();
+        assertThat(stat.mtime()).isEqualTo(stat.ctime()).isBefore(Instant.now().plusSeconds(1));
+      }
+    }
+  }
+
+  /** As if this host's clock, and the home's, had been set back by less than a minute. */
+  @Test
+  void timesDoNotRunBackwardsIfClocksDifferALittle() {
+    Instant ahead = Instant.now().plusSeconds(55);
     Instant past = Instant.parse("1969-07-20T20:17:40.123456789Z");
     try (Region region = newRegion()) {
       bytes.write(region, 0, new byte[10]);

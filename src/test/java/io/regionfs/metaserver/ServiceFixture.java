@@ -29,6 +29,10 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   volatile Instant now = Instant.parse("2026-01-01T00:00:00Z");
+
+  /** How far the time of day is ahead of {@link #now}, which measures leases. */
+  volatile Duration clockAhead = Duration.ZERO;
+
   final Replica replica = new Replica();
   final L log;
   final MetadataService service;
@@ -53,7 +57,7 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
             null,
             transport,
             new CompositeMeterRegistry(),
-            new Clocks(() -> now, () -> now));
+            new Clocks(() -> now.plus(clockAhead), () -> now));
   }
 
   /** As given to the constructor. */

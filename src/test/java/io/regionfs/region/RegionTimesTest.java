@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 class RegionTimesTest {
   private static final NodeId HOME = new NodeId(1);
   private static final Instant NOON = Instant.parse("2026-03-01T12:00:00Z");
-  private static final Instant ONE = NOON.plus(Duration.ofHours(1));
+  private static final Instant LATER = NOON.plus(Duration.ofSeconds(30));
 
   private final FakeFabric fabric = new FakeFabric();
   private final AnonymousBuffer buffer = new AnonymousBuffer(100);
@@ -50,23 +50,32 @@ class RegionTimesTest {
 
   @Test
   void timesGoOnFromTheLastWhenTheClockIsSetBack() {
-    clock = ONE;
-    assertThat(written().mtime()).isEqualTo(ONE);
+    clock = LATER;
+    assertThat(written().mtime()).isEqualTo(LATER);
     clock = NOON;
     RegionStat next = written();
-    assertThat(next.mtime()).isEqualTo(ONE.plusNanos(1)).isEqualTo(next.ctime());
+    assertThat(next.mtime()).isEqualTo(LATER.plusNanos(1)).isEqualTo(next.ctime());
     region.truncate(3);
-    assertThat(region.stat().mtime()).isEqualTo(ONE.plusNanos(2));
+    assertThat(region.stat().mtime()).isEqualTo(LATER.plusNanos(2));
     region.setModified(NOON);
     assertThat(region.stat().mtime()).as("as it was set").isEqualTo(NOON);
-    assertThat(region.stat().ctime()).isEqualTo(ONE.plusNanos(3));
-    clock = ONE.plusSeconds(1);
+    assertThat(region.stat().ctime()).isEqualTo(LATER.plusNanos(3));
+    clock = LATER.plusSeconds(1);
     assertThat(written().mtime()).isEqualTo(clock);
   }
 
   @Test
+  void timesFollowAClockThatWasFarAhead() {
+    clock = NOON.plus(Duration.ofHours(1));
+    assertThat(written().mtime()).isEqualTo(clock);
+    clock = NOON;
+    RegionStat next = written();
+    assertThat(next.mtime()).isEqualTo(NOON).isEqualTo(next.ctime());
+  }
+
+  @Test
   void aTimeThatWasSetAheadDoesNotDragTheClock() {
-    region.setModified(ONE);
+    region.setModified(LATER);
     assertThat(written().mtime()).isEqualTo(NOON.plusNanos(2));
     clock = NOON.plusSeconds(1);
     assertThat(written().mtime()).isEqualTo(clock);
@@ -74,10 +83,10 @@ class RegionTimesTest {
 
   @Test
   void aHomeBehindTheServiceGoesOnFromItsTime() {
-    region.noEarlierThan(ONE);
+    region.noEarlierThan(LATER);
     assertThat(region.stat().mtime()).isEqualTo(NOON);
-    assertThat(written().mtime()).isEqualTo(ONE.plusNanos(1));
+    assertThat(written().mtime()).isEqualTo(LATER.plusNanos(1));
     region.noEarlierThan(NOON);
-    assertThat(written().mtime()).isEqualTo(ONE.plusNanos(2));
+    assertThat(written().mtime()).isEqualTo(LATER.plusNanos(2));
   }
 }

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Acquire;
 import io.regionfs.proto.Acquired;
@@ -9,12 +10,10 @@ import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DelegatedPartQuery;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
-import io.regionfs.proto.Remove;
 import io.regionfs.proto.Rename;
 import io.regionfs.proto.Reply;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,12 +30,15 @@ final class DelegatedCommands {
 
   private final Inodes inodes;
   private final Delegations delegations;
-  private final Function<Command, Reply> runner;
+  private final Runner runner;
 
-  /**
-   * @param runner applies one command of a node
-   */
-  DelegatedCommands(Inodes inodes, Function<Command, Reply> runner) {
+  /** Applies one command of a node by the rules of a revision. */
+  @FunctionalInterface
+  interface Runner {
+    Reply apply(Command command, int revision);
+  }
+
+  DelegatedCommands(Inodes inodes, Runner runner) {
     this.inodes = inodes;
     this.delegations = inodes.delegations();
     this.runner = runner;
@@ -45,8 +47,10 @@ final class DelegatedCommands {
   /**
    * Applies those commands of a batch that have not been applied before. ESTALE if the node has to
    * join again first; ENOENT if its journal is closed, as its directories are free.
+   *
+   * @param revision of the batch, which counts for all commands in it
    */
-  Reply run(Delegated batch, boolean living) {
+  Reply run(Delegated batch, boolean living, int revision) {
     if (batch.getJournal() == 0) {
       returnOfEarlierRun(batch);
       return FixedReplies.DONE;
@@ -61,7 +65,7 @@ final class DelegatedCommands {
     long number = batch.getFirst();
     for (Command command : batch.getCommandsList()) {
       if (holder.isNext(number)) {
-        run(batch.getNode(), command);
+        run(batch.getNode(), command, revision);
         holder.carriedOut(number);
       }
       number++;
@@ -148,7 +152,8 @@ final class DelegatedCommands {
 
   /** The delegated directory that has a name of this file. */
   private long directoryOf(long file) {
-    return delegations.of(delegations.holder(file)).stream()
+    return delegations
+        .of(delegations.holder(file))
         .filter(
             id ->
                 inodes.find(id) instanceof Directory directory
@@ -157,18 +162,24 @@ final class DelegatedCommands {
         .orElseThrow(() -> new RefusedException(Errno.ENOENT, "a file without a name"));
   }
 
-  private void run(int node, Command command) {
-    Reply reply = runner.apply(command);
+  private void run(int node, Command command, int revision) {
+    Reply reply = runner.apply(command, revision);
     if (reply.getErrno() != 0) {
       // Happens if the node's membership ended meanwhile, and with it what it had open.
       LOG.debug("{} of node {}: {}", command.getOperation(), node, reply.getDetail());
-    } else if (makesDirectory(command.getOperation())) {
+    } else if (isDelegatedWhenMade(command.getOperation(), revision)) {
       delegations.add(command.getNewInode(), node);
     }
   }
 
-  static boolean makesDirectory(Operation operation) {
-    return operation.getCreate().getType() == FileType.FILE_TYPE_DIRECTORY;
+  /**
+   * Other nodes learn the number of a new file without a look into its directory: as its home, when
+   * it moves to them, or from a file handle.
+   */
+  private static boolean isDelegatedWhenMade(Operation operation, int revision) {
+    return revision >= Revision.DELEGATES_NEW_FILES
+        ? operation.hasCreate()
+        : operation.getCreate().getType() == FileType.FILE_TYPE_DIRECTORY;
   }
 
   /**
@@ -180,38 +191,16 @@ final class DelegatedCommands {
     }
     List<Long> held = new ArrayList<>();
     switch (operation.getOperationCase()) {
-      case CREATE -> add(held, operation.getCreate().getParent());
-      case LINK -> {
-        add(held, operation.getLink().getParent());
-        add(held, operation.getLink().getInode());
-      }
-      case REMOVE -> {
-        Remove remove = operation.getRemove();
-        add(held, remove.getParent(), remove.getName());
-      }
+      case REMOVE -> add(held, operation.getRemove().getParent(), operation.getRemove().getName());
       case RENAME -> {
         Rename rename = operation.getRename();
         add(held, rename.getOldParent(), rename.getOldName());
         add(held, rename.getNewParent(), rename.getNewName());
       }
-      case SET_ATTRIBUTES -> add(held, operation.getSetAttributes().getInode());
-      case SET_XATTR -> add(held, operation.getSetXattr().getInode());
-      case REMOVE_XATTR -> add(held, operation.getRemoveXattr().getInode());
-      case OPEN -> add(held, operation.getOpen().getInode());
-      case CLOSE -> add(held, operation.getClose().getInode());
-      case CLOSE_FILES ->
-          operation.getCloseFiles().getClosesList().forEach(close -> add(held, close.getInode()));
-      case SETTLE -> add(held, operation.getSettle().getInode());
-      case LOCK -> add(held, operation.getLock().getInode());
-      case CANCEL_LOCK -> add(held, operation.getCancelLock().getInode());
-      case END_LOCKS -> add(held, operation.getEndLocks().getInode());
-      case EXPORT_FILE -> add(held, operation.getExportFile().getInode());
-      case END_EXPORT -> add(held, operation.getEndExport());
-      case MOVE_FILE -> add(held, operation.getMoveFile().getInode());
-      case SET_COPIES -> add(held, operation.getSetCopies().getInode());
-      case TAKE_HOME -> add(held, operation.getTakeHome().getInode());
       case ACQUIRE -> held.addAll(heldWithin(operation.getAcquire()));
-      default -> {}
+      case OPEN_FILES -> {} // it leaves out what is delegated
+      case SET_QUOTA -> {} // the leader recalls everything below the directory afterwards
+      default -> NamedInodes.of(operation).forEach(inode -> add(held, inode));
     }
     return held;
   }

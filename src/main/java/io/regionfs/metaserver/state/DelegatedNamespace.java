@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Revision;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
@@ -114,8 +115,9 @@ public final class DelegatedNamespace {
     };
   }
 
+  /** Whether a new file is striped depends on other nodes, which only the service knows. */
   private boolean covers(Create create) {
-    return knows(create.getParent()) && !create.hasExporter();
+    return knows(create.getParent()) && !create.hasExporter() && create.getStripeHostsCount() == 0;
   }
 
   /** The first name of a file may be given here, but no further ones. */
@@ -148,26 +150,7 @@ public final class DelegatedNamespace {
    */
   public List<Long> namedBy(Operation operation) {
     List<Long> named = new ArrayList<>();
-    switch (operation.getOperationCase()) {
-      case CREATE -> add(named, operation.getCreate().getParent());
-      case LINK -> {
-        add(named, operation.getLink().getParent());
-        add(named, operation.getLink().getInode());
-      }
-      case RENAME -> {
-        add(named, operation.getRename().getOldParent());
-        add(named, operation.getRename().getNewParent());
-      }
-      case SET_ATTRIBUTES -> add(named, operation.getSetAttributes().getInode());
-      case SET_XATTR -> add(named, operation.getSetXattr().getInode());
-      case SET_COPIES -> add(named, operation.getSetCopies().getInode());
-      case SET_QUOTA -> add(named, operation.getSetQuota().getDirectory());
-      case EXPORT_FILE -> add(named, operation.getExportFile().getInode());
-      case END_EXPORT -> add(named, operation.getEndExport());
-      case CLOSE_FILES ->
-          operation.getCloseFiles().getClosesList().forEach(close -> add(named, close.getInode()));
-      default -> {}
-    }
+    NamedInodes.of(operation).forEach(inode -> add(named, inode));
     return named;
   }
 
@@ -196,17 +179,7 @@ public final class DelegatedNamespace {
 
   /** Whether the query can be answered from what is here. */
   public boolean covers(Query query) {
-    return switch (query.getQueryCase()) {
-      case LOOKUP -> knows(query.getLookup().getParent());
-      case ATTRIBUTES_OF -> knows(query.getAttributesOf());
-      case LIST -> knows(query.getList().getDirectory());
-      case LINK_TARGET_OF -> knows(query.getLinkTargetOf());
-      case XATTR -> knows(query.getXattr().getInode());
-      case XATTR_NAMES_OF -> knows(query.getXattrNamesOf());
-      case CONFLICTING_LOCK -> knows(query.getConflictingLock().getInode());
-      case EXPORT_OF -> knows(query.getExportOf());
-      default -> false;
-    };
+    return knows(NamedInodes.of(query));
   }
 
   public Reply query(Query query) {
@@ -216,7 +189,7 @@ public final class DelegatedNamespace {
   /** Applies a command. The caller has given it a time and, for a new inode, a number. */
   public Reply apply(Command command) {
     namespace.mutations().begin();
-    Reply reply = namespace.applyDelegated(command);
+    Reply reply = namespace.applyDelegated(command, Revision.LATEST);
     namespace.mutations().end();
     inodes.forgetDead();
     return reply;

@@ -2,30 +2,28 @@ package io.regionfs.metaserver.state;
 
 import io.regionfs.proto.SnapshotDelegations;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.HashMap;
+import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeMap;
-import java.util.TreeSet;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 
 /**
  * The directories that are delegated to nodes, and how far the journal of each of these nodes was
  * carried out. Whoever else uses such a directory waits until its node has returned it.
  *
- * <p>A directory that existed before it was delegated is here with its files, because other nodes
- * may know their numbers.
+ * <p>A directory is here with its files, because other nodes may know their numbers.
  */
 public final class Delegations {
+  private static final int INODES_PER_RECORD = 50_000;
+
   private final TreeMap<Integer, Holder> holders = new TreeMap<>();
 
-  /** The holder of each delegated inode. */
-  private final Map<Long, Holder> byInode = new HashMap<>();
+  private final InodeHolders byInode = new InodeHolders();
 
   /** A node to which directories are or were delegated. */
   static final class Holder {
     private final int node;
-    private final TreeSet<Long> inodes = new TreeSet<>();
     private long journal;
 
     /** The node may not have heard yet that this journal is closed, and still name it. */
@@ -81,13 +79,12 @@ public final class Delegations {
 
   /** Whether the inode is delegated to any node. */
   public boolean isDelegated(long inode) {
-    return !byInode.isEmpty() && byInode.containsKey(inode);
+    return byInode.holder(inode) != 0;
   }
 
   /** The node to which the inode is delegated; 0: none. */
   public int holder(long inode) {
-    Holder holder = byInode.get(inode);
-    return holder == null ? 0 : holder.node;
+    return byInode.holder(inode);
   }
 
   /** Whether the node's directories are free if it ends now. */
@@ -114,28 +111,27 @@ public final class Delegations {
   }
 
   void add(long inode, int node) {
-    Holder holder = holderOf(node);
-    holder.inodes.add(inode);
-    byInode.put(inode, holder);
+    byInode.put(inode, node);
   }
 
   /** The inode is returned, or was removed. */
   void remove(long inode) {
-    Holder holder = byInode.isEmpty() ? null : byInode.remove(inode);
-    if (holder != null) {
-      holder.inodes.remove(inode);
-    }
+    byInode.remove(inode);
   }
 
-  /** All delegated inodes, in no order. */
-  Collection<Long> all() {
-    return byInode.keySet();
+  /** The nodes to which something is delegated, in no order. */
+  public IntStream nodes() {
+    return Arrays.stream(byInode.nodes());
   }
 
   /** The inodes that are delegated to a node, in ascending order. */
-  List<Long> of(int node) {
-    Holder holder = holders.get(node);
-    return holder == null ? List.of() : List.copyOf(holder.inodes);
+  LongStream of(int node) {
+    return byInode.of(node);
+  }
+
+  /** Whether anything is delegated to the node. */
+  boolean holdsAny(int node) {
+    return of(node).findAny().isPresent();
   }
 
   /**
@@ -152,8 +148,7 @@ public final class Delegations {
   /** Frees the directories of a node, and closes its journal. */
   void release(int node) {
     Holder holder = holderOf(node);
-    holder.inodes.forEach(byInode::remove);
-    holder.inodes.clear();
+    Arrays.stream(of(node).toArray()).forEach(byInode::remove);
     holder.closedJournal = holder.journal == 0 ? holder.closedJournal : holder.journal;
     holder.journal = 0;
   }
@@ -161,7 +156,7 @@ public final class Delegations {
   void addTo(Fingerprint print) {
     for (Holder holder : holders.values()) {
       print.add(holder.node).add(holder.journal).add(holder.last).add(holder.idle);
-      holder.inodes.forEach(print::add);
+      of(holder.node).forEach(print::add);
       if (holder.closedJournal != 0) { // earlier versions did not know it
         print.add(holder.closedJournal);
       }
@@ -171,15 +166,21 @@ public final class Delegations {
   List<SnapshotDelegations> records() {
     List<SnapshotDelegations> records = new ArrayList<>();
     for (Holder holder : holders.values()) {
-      records.add(
+      SnapshotDelegations.Builder record =
           SnapshotDelegations.newBuilder()
               .setNode(holder.node)
               .setJournal(holder.journal)
               .setLast(holder.last)
               .setIdle(holder.idle)
-              .addAllDirectories(holder.inodes)
-              .setClosedJournal(holder.closedJournal)
-              .build());
+              .setClosedJournal(holder.closedJournal);
+      for (long inode : of(holder.node).toArray()) {
+        if (record.getDirectoriesCount() == INODES_PER_RECORD) {
+          records.add(record.build());
+          record.clearDirectories();
+        }
+        record.addDirectories(inode);
+      }
+      records.add(record.build());
     }
     return records;
   }

@@ -60,7 +60,7 @@ final class ExportCommands {
   }
 
   /** Ends a file. Does nothing if it was ended before, does not exist or is not exported. */
-  Reply end(long id, long now) {
+  Reply end(long id, Stamp now) {
     Exported exported = inodes.exports().find(id);
     Inode inode = inodes.find(id);
     if (exported == null || inode == null || exported.isEnded()) {
@@ -84,7 +84,7 @@ final class ExportCommands {
   }
 
   /** Ends all exported files of a home that is gone. */
-  void endAll(int home, long now) {
+  void endAll(int home, Stamp now) {
     for (Exported exported : inodes.exports().at(home, 0, Integer.MAX_VALUE)) {
       Reply unused = end(exported.inode(), now);
     }

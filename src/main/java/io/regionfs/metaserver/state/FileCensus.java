@@ -82,7 +82,7 @@ final class FileCensus {
           }
         });
     for (Nodes.Member member : nodes.all()) {
-      if (!member.isLiving() && !inodes.delegations().of(member.id()).isEmpty()) {
+      if (!member.isLiving() && inodes.delegations().holdsAny(member.id())) {
         answer.addAbsentWithDirectories(member.id());
       }
     }

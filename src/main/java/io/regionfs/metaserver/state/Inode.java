@@ -235,16 +235,16 @@ class Inode {
   }
 
   /** Sets the owner and first times of the root of a new cluster. */
-  final void found(int owner, int group, long now) {
+  final void found(int owner, int group, Stamp now) {
     uid = owner;
     gid = group;
-    btime = now;
-    atime = Math.max(atime, now);
+    btime = now.nanos();
+    atime = Math.max(atime, now.nanos());
     modified(now);
   }
 
   /** Carries out chmod, chown and utimens, or several of them at once. */
-  final void change(SetAttributes change, long now) {
+  final void change(SetAttributes change, Stamp now) {
     if (change.hasMode()) {
       setMode(change.getMode());
     }
@@ -258,12 +258,12 @@ class Inode {
       gid = change.getGid();
     }
     if (change.getAtimeNow()) {
-      atime = now;
+      atime = now.nanos();
     } else if (change.hasAtime()) {
       atime = Messages.nanos(change.getAtime());
     }
     if (change.getMtimeNow()) {
-      mtime = now;
+      mtime = now.nanos();
     } else if (change.hasMtime()) {
       mtime = Messages.nanos(change.getMtime());
     }
@@ -274,31 +274,35 @@ class Inode {
    * Sets the modification time, because names were added to or removed from this directory or the
    * file's bytes changed.
    */
-  final void modified(long now) {
-    mtime = now;
+  final void modified(Stamp now) {
+    mtime = now.nanos();
     changed(now);
   }
 
-  /** Sets the change time. It always grows, even if a home whose clock is ahead has set it. */
-  final void changed(long now) {
-    ctime = Math.max(now, ctime + 1);
+  /** Sets the change time. It never stays the same: {@link MoveCommand} relies on that. */
+  final void changed(Stamp now) {
+    ctime = now.next(ctime);
   }
 
-  /** Takes the values that the home reported. A later change time that was set here stays. */
-  final void settle(Settle values) {
+  /**
+   * Takes the values that the home reported. A later change time that was set here stays. A change
+   * time far in the future is not taken: the home may still have one that was replaced here, and
+   * the file must not get it again.
+   */
+  final void settle(Settle values, Stamp now) {
     size = values.getSize();
     allocatedBytes = values.getAllocatedBytes();
     mtime = Messages.nanos(values.getMtime());
-    ctime = Math.max(ctime, Messages.nanos(values.getCtime()));
+    ctime = now.limit(Math.max(ctime, Messages.nanos(values.getCtime())));
   }
 
   /**
    * Takes the values that the home reported, unless their modification time is older than the one
    * here.
    */
-  final void settleIfLater(Settle values) {
+  final void settleIfLater(Settle values, Stamp now) {
     if (Messages.nanos(values.getMtime()) >= mtime) {
-      settle(values);
+      settle(values, now);
     }
   }
 

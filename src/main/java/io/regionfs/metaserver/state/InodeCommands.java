@@ -28,7 +28,7 @@ final class InodeCommands {
     this.inodes = inodes;
   }
 
-  Reply setAttributes(SetAttributes change, long now) {
+  Reply setAttributes(SetAttributes change, Stamp now) {
     Inode inode = inodes.get(change.getInode());
     if (change.hasUid() && change.getUid() != inode.uid) {
       inodes.quotas().checkOwner(inode, change.getUid());
@@ -69,7 +69,7 @@ final class InodeCommands {
     return set.getLarge() ? Xattrs.MAX_TOTAL_BYTES : Xattrs.FIRST_MAX_TOTAL_BYTES;
   }
 
-  Reply setXattr(SetXattr set, long now) {
+  Reply setXattr(SetXattr set, Stamp now) {
     Inode inode = inodes.get(set.getInode());
     if (Acl.isName(set.getName())) {
       return setAcl(inode, set, now);
@@ -80,7 +80,7 @@ final class InodeCommands {
     return FixedReplies.DONE;
   }
 
-  private Reply setAcl(Inode inode, SetXattr set, long now) {
+  private Reply setAcl(Inode inode, SetXattr set, Stamp now) {
     checkHasAcl(inode);
     Acl acl = Acl.parse(set.getValue());
     if (set.getName().equals(Acl.DEFAULT)) {
@@ -117,7 +117,7 @@ final class InodeCommands {
   }
 
   /** As in Linux, removing an ACL that does not exist is no error, and the mode stays. */
-  Reply removeXattr(RemoveXattr remove, long now) {
+  Reply removeXattr(RemoveXattr remove, Stamp now) {
     Inode inode = inodes.get(remove.getInode());
     if (Acl.isName(remove.getName())) {
       checkHasAcl(inode);

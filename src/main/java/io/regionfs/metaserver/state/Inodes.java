@@ -78,9 +78,17 @@ public final class Inodes {
   public List<Long> delegatedUnderQuotas() {
     return quotas.isEmpty() || delegations.isEmpty()
         ? List.of()
-        : delegations.all().stream()
+        : delegations
+            .nodes()
+            .boxed()
+            .flatMap(node -> directoriesDelegatedTo(node).stream())
             .filter(id -> find(id) instanceof Directory found && quotas.within(found) != 0)
             .toList();
+  }
+
+  /** The directories that are delegated to a node, without their files. */
+  public List<Long> directoriesDelegatedTo(int node) {
+    return delegations.of(node).filter(id -> find(id) instanceof Directory).boxed().toList();
   }
 
   /** Uses one name of an inode. */
@@ -296,7 +304,7 @@ public final class Inodes {
    * Updates an inode after it has lost one name in this directory, because the name was removed or
    * now refers to another inode.
    */
-  Removal unlinked(Inode inode, Directory parent, long now) {
+  Removal unlinked(Inode inode, Directory parent, Stamp now) {
     touch(inode);
     inode.changed(now);
     if (inode.isDirectory()) {

@@ -41,7 +41,7 @@ final class NameCommands {
   /**
    * @param newInode gives the number of the new inode, once it is sure that there will be one
    */
-  Reply create(Create create, LongSupplier newInode, long now) {
+  Reply create(Create create, LongSupplier newInode, Stamp now) {
     Directory parent =
         create.getUnnamed()
             ? inodes.directory(create.getParent())
@@ -68,7 +68,7 @@ final class NameCommands {
     }
     long quota = inodes.quotas().within(parent);
     inodes.quotas().checkRoom(quota, create.getUid());
-    Inode inode = make(create, newInode.getAsLong(), parent, now);
+    Inode inode = make(create, newInode.getAsLong(), parent, now.nanos());
     inode.quota = quota;
     if (create.hasExporter() && create.getType() == FileType.FILE_TYPE_FILE) {
       inodes.exports().add(inode.id, inode.home, create.getExporter());
@@ -174,7 +174,7 @@ final class NameCommands {
     };
   }
 
-  Reply link(Link link, long now) {
+  Reply link(Link link, Stamp now) {
     Inode inode = inodes.get(link.getInode());
     if (inode.isDirectory()) {
       throw new RefusedException(Errno.EPERM, "a hard link to a directory");
@@ -196,7 +196,7 @@ final class NameCommands {
     return FixedReplies.attributes(inode);
   }
 
-  Reply remove(Remove remove, long now) {
+  Reply remove(Remove remove, Stamp now) {
     Inodes.checkName(remove.getName());
     Directory parent = inodes.directory(remove.getParent());
     Entry entry = parent.find(remove.getName());

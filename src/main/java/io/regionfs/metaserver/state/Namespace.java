@@ -92,6 +92,9 @@ public final class Namespace {
    */
   public Reply apply(Command command) {
     mutations.begin();
+    if (command.getClockStep() != 0) {
+      nodes.clockStepped(command.getClockStep());
+    }
     boolean repeatable = command.getClientId() != 0;
     if (repeatable) {
       Reply answer = replyCache.repeated(command.getClientId(), command.getSequence());
@@ -107,10 +110,12 @@ public final class Namespace {
       return FixedReplies.delegated(held);
     }
     commands++;
-    lastStamp = Math.max(lastStamp + 1, Messages.nanos(command.getStamp()));
+    Stamp now =
+        new Stamp(Messages.nanos(command.getStamp()), command.getRevision()).after(lastStamp);
+    lastStamp = now.nanos();
     Reply reply;
     try {
-      reply = run(command, () -> inodes.nextId(command.getNewInode()), lastStamp);
+      reply = run(command, () -> inodes.nextId(command.getNewInode()), now);
     } catch (RefusedException refusal) {
       reply = FixedReplies.of(refusal);
     }
@@ -122,9 +127,9 @@ public final class Namespace {
   }
 
   /** Applies a command of a node, with the time and the inode number that the node gave it. */
-  Reply applyDelegated(Command command) {
-    long now = Messages.nanos(command.getStamp());
-    lastStamp = Math.max(lastStamp, now); // what follows is later
+  Reply applyDelegated(Command command, int revision) {
+    Stamp now = new Stamp(Messages.nanos(command.getStamp()), revision);
+    lastStamp = Math.max(lastStamp, now.nanos()); // what follows is later
     inodes.quotas().enforce(false);
     try {
       return run(command, command::getNewInode, now);
@@ -138,7 +143,7 @@ public final class Namespace {
   /**
    * @param newInode gives the number for an inode that the command makes
    */
-  private Reply run(Command command, LongSupplier newInode, long now) {
+  private Reply run(Command command, LongSupplier newInode, Stamp now) {
     Operation operation = command.getOperation();
     return switch (operation.getOperationCase()) {
       case CREATE -> names.create(operation.getCreate(), newInode, now);
@@ -148,8 +153,8 @@ public final class Namespace {
       case SET_ATTRIBUTES -> inodeCommands.setAttributes(operation.getSetAttributes(), now);
       case OPEN -> sessions.open(operation.getOpen());
       case OPEN_FILES -> sessions.open(operation.getOpenFiles());
-      case CLOSE -> sessions.close(operation.getClose());
-      case CLOSE_FILES -> sessions.close(operation.getCloseFiles());
+      case CLOSE -> sessions.close(operation.getClose(), now);
+      case CLOSE_FILES -> sessions.close(operation.getCloseFiles(), now);
       case LOCK, CANCEL_LOCK, END_LOCKS -> locks.run(operation);
       case EXPORT_FILE -> exports.export(operation.getExportFile());
       case END_EXPORT -> exports.end(operation.getEndExport(), now);
@@ -162,14 +167,14 @@ public final class Namespace {
       case SET_COPIES -> copies.set(operation.getSetCopies());
       case TAKE_HOME -> copies.takeHome(operation.getTakeHome());
       case DROPPED -> dropped(operation.getDropped());
-      case SETTLE -> sessions.settle(operation.getSettle());
+      case SETTLE -> sessions.settle(operation.getSettle(), now);
       case OPEN_SESSION -> openSession(command);
       case END_SESSIONS -> endSessions(operation.getEndSessions());
       case FOUND -> found(operation.getFound(), now);
       case ADD_REPLICA -> addReplica(operation.getAddReplica());
-      case DELEGATED -> delegated(operation.getDelegated());
+      case DELEGATED -> delegated(operation.getDelegated(), now.revision());
       case RESERVE_INODES -> reserve(operation.getReserveInodes());
-      case ACQUIRE -> acquire(operation.getAcquire(), now);
+      case ACQUIRE -> acquire(operation.getAcquire(), now.nanos());
       case SET_QUOTA -> quotas.set(operation.getSetQuota());
       case REPAIR_QUOTAS -> QuotaCheck.run(inodes, true);
       case REQUEST_ALLOWANCE -> allowances.request(operation.getRequestAllowance());
@@ -178,14 +183,14 @@ public final class Namespace {
   }
 
   /** Adds a node. A node that joins has nothing open, so opens from before its restart end here. */
-  private Reply addNode(AddNode node, long now) {
+  private Reply addNode(AddNode node, Stamp now) {
     Nodes.Member member = nodes.add(node, now);
     sessions.endAll(member.id());
     return Reply.newBuilder().setJoined(JoinReply.newBuilder().setNode(member.id())).build();
   }
 
-  private Reply delegated(Delegated batch) {
-    Reply reply = delegated.run(batch, nodes.isLiving(batch.getNode()));
+  private Reply delegated(Delegated batch, int revision) {
+    Reply reply = delegated.run(batch, nodes.isLiving(batch.getNode()), revision);
     mutations.hide(); // nobody else could have any of this cached
     return reply;
   }
@@ -203,8 +208,8 @@ public final class Namespace {
         .build();
   }
 
-  private Reply expireNode(int node, long now) {
-    nodes.expire(node, now);
+  private Reply expireNode(int node, Stamp now) {
+    nodes.expire(node, now.nanos());
     inodes.delegations().ended(node);
     sessions.endAll(node);
     exports.endAll(node, now);
@@ -212,7 +217,7 @@ public final class Namespace {
   }
 
   private Reply forgetNode(int id) {
-    if (!inodes.delegations().of(id).isEmpty()) {
+    if (inodes.delegations().holdsAny(id)) {
       throw new RefusedException(
           Errno.EBUSY, "it may have changes of names that it did not report: release it first");
     }
@@ -240,7 +245,7 @@ public final class Namespace {
   }
 
   /** Founds the cluster. Only the first call has an effect; every call returns the cluster's id. */
-  private Reply found(Found found, long now) {
+  private Reply found(Found found, Stamp now) {
     if (!cluster.isFounded()) {
       cluster.found(found.getClusterId());
       Inode root = inodes.get(InodeId.ROOT.value());
@@ -359,7 +364,7 @@ public final class Namespace {
     return inodes.lastId();
   }
 
-  /** The time of the last command, in nanoseconds since 1970. Later commands get later times. */
+  /** The time of the last command, in nanoseconds since 1970. */
   public long lastStamp() {
     return lastStamp;
   }

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.SnapshotMember;
@@ -71,7 +72,7 @@ public final class Nodes {
    * Adds a new node, or one that has returned. EEXIST if another living node has the name, EBUSY if
    * another living process has the key, ENOTCONN if the process that returns has been replaced.
    */
-  Member add(AddNode identity, long now) {
+  Member add(AddNode identity, Stamp now) {
     check(identity);
     if (!identity.getKnowsCopies() && inodes.hasStriped()) {
       throw new RefusedException(
@@ -154,13 +155,17 @@ public final class Nodes {
    * Removes nodes that ended more than a day ago and have the bytes of no file, except the one that
    * is joining.
    */
-  private void forget(long now, long joining) {
+  private void forget(Stamp now, long joining) {
     Iterator<Member> members = byId.values().iterator();
     while (members.hasNext()) {
       Member member = members.next();
-      boolean old = !member.living && now - member.ended > REMEMBERED_NANOS;
+      member.ended = now.limit(member.ended);
+      boolean old = !member.living && now.nanos() - member.ended > REMEMBERED_NANOS;
       boolean empty = !inodes.isHome(member.id) && copiesAt(member) == 0;
-      if (old && member.identity.getKey() != joining && empty) {
+      // Under another number, it could neither send its last commands nor be released.
+      boolean holds =
+          now.revision() >= Revision.KEEPS_HOLDERS && inodes.delegations().holdsAny(member.id);
+      if (old && member.identity.getKey() != joining && empty && !holds) {
         members.remove();
         byKey.remove(member.identity.getKey());
       }
@@ -250,6 +255,13 @@ public final class Nodes {
       member.living = false;
       member.ended = now;
       version++;
+    }
+  }
+
+  /** The service's clock was set forward or back. Nodes have been away for as long as before. */
+  void clockStepped(long nanos) {
+    for (Member member : byId.values()) {
+      member.ended += member.living ? 0 : nanos;
     }
   }
 

@@ -20,7 +20,7 @@ final class Renames {
   /** A name before the command changes it. */
   private record Place(Directory directory, Entry entry, Inode inode) {}
 
-  Reply rename(Rename rename, long now) {
+  Reply rename(Rename rename, Stamp now) {
     int flags = rename.getFlags();
     if ((flags & ~(NOREPLACE | EXCHANGE)) != 0 || flags == (NOREPLACE | EXCHANGE)) {
       throw new RefusedException(Errno.EINVAL, "rename flags " + flags);
@@ -73,7 +73,7 @@ final class Renames {
    * Removes the inode's old name. If it is a directory, its ".." refers to the new parent
    * afterwards.
    */
-  private void move(Place source, Directory to, long now) {
+  private void move(Place source, Directory to, Stamp now) {
     inodes.strike(source.directory, source.entry);
     inodes.touch(to);
     inodes.touch(source.inode);
@@ -92,7 +92,7 @@ final class Renames {
   }
 
   /** Replaces an existing name. Its entry keeps its cookie and refers to the moved inode. */
-  private Reply replace(Place source, Place target, int flags, long now) {
+  private Reply replace(Place source, Place target, int flags, Stamp now) {
     if (flags == NOREPLACE) {
       throw new RefusedException(Errno.EEXIST, "the new name exists");
     }
@@ -106,7 +106,7 @@ final class Renames {
     return FixedReplies.removal(inodes.unlinked(target.inode, target.directory, now));
   }
 
-  private Reply exchange(Place source, Place target, long now) {
+  private Reply exchange(Place source, Place target, Stamp now) {
     checkNotBelowItself(target.inode, source.directory);
     if (source.inode == target.inode) {
       return FixedReplies.NOTHING_REMOVED;

@@ -88,7 +88,7 @@ final class Sessions {
   /**
    * Closes an inode for a node. An inode that is not open or does not exist any more is no error.
    */
-  Reply close(Close close) {
+  Reply close(Close close, Stamp now) {
     Inode inode = inodes.find(close.getInode());
     if (inode == null) {
       return FixedReplies.NOTHING_REMOVED;
@@ -97,7 +97,7 @@ final class Sessions {
     if (close.hasAtime()) {
       inode.readAt(Messages.nanos(close.getAtime()));
     }
-    endSession(inode, close);
+    endSession(inode, close, now);
     if (close.getWrite()) {
       return FixedReplies.attributes(inode);
     }
@@ -106,10 +106,10 @@ final class Sessions {
     return FixedReplies.removal(removal, inode.isAtHome() && !inode.isDead());
   }
 
-  Reply close(CloseFiles files) {
+  Reply close(CloseFiles files, Stamp now) {
     RemovalList.Builder freed = RemovalList.newBuilder();
     for (Close close : files.getClosesList()) {
-      Removal removal = close(close).getRemoval();
+      Removal removal = close(close, now).getRemoval();
       if (removal.getDeadInode() != 0) {
         freed.addRemovals(removal);
       }
@@ -117,7 +117,7 @@ final class Sessions {
     return Reply.newBuilder().setRemovals(freed).build();
   }
 
-  private void endSession(Inode inode, Close close) {
+  private void endSession(Inode inode, Close close, Stamp now) {
     long bytes = inodes.quotas().allowances().of(inode);
     boolean alone = inode.opens != null && !inode.opens.isShared();
     boolean ended = inode.opens != null && inode.opens.closeWrite(close.getNode());
@@ -125,10 +125,10 @@ final class Sessions {
       return;
     }
     if (ended && alone) {
-      inode.settle(close.getSettled());
+      inode.settle(close.getSettled(), now);
       inode.setAtHome(false);
     } else if (ended) {
-      inode.settleIfLater(close.getSettled());
+      inode.settleIfLater(close.getSettled(), now);
     }
     inodes.quotas().settled(inode, bytes);
   }
@@ -149,13 +149,13 @@ final class Sessions {
    * Takes the values that the home reported. They are ignored while a node writes the inode,
    * because newer ones will follow, and if the inode was settled already.
    */
-  Reply settle(Settle values) {
+  Reply settle(Settle values, Stamp now) {
     Inode inode = inodes.get(values.getInode());
     boolean written = inode.opens != null && inode.opens.isWritten();
     if (inode.isAtHome() && !written) {
       long bytes = inodes.quotas().allowances().of(inode);
       inodes.touch(inode);
-      inode.settle(values);
+      inode.settle(values, now);
       inode.setAtHome(false);
       inodes.quotas().settled(inode, bytes);
     }

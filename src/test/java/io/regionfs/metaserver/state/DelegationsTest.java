@@ -3,7 +3,10 @@ package io.regionfs.metaserver.state;
 import static io.regionfs.metaserver.state.Tree.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
 import io.regionfs.meta.Messages;
+import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
@@ -13,6 +16,9 @@ import io.regionfs.proto.Reply;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -72,6 +78,80 @@ class DelegationsTest {
     send(batch(1).addReturned(directory));
     assertThat(holder()).isZero();
     assertThat(tree.rmdir(ROOT, "d").getErrno()).isZero();
+  }
+
+  /** Every command that has a field for an inode, with this one in it. */
+  private static List<Operation> commandsOn(long inode) {
+    List<Operation> all = new ArrayList<>();
+    for (FieldDescriptor kind : Operation.getDescriptor().getFields()) {
+      if (kind.getJavaType() == FieldDescriptor.JavaType.MESSAGE) {
+        Message.Builder command = Operation.newBuilder().newBuilderForField(kind);
+        FieldDescriptor field = kind.getMessageType().findFieldByName("inode");
+        if (field != null) {
+          all.add(
+              Operation.newBuilder()
+                  .setField(kind, command.setField(field, inode).build())
+                  .build());
+        }
+      }
+    }
+    all.add(Operation.newBuilder().setEndExport(inode).build());
+    return all;
+  }
+
+  @Test
+  void noCommandReachesAFileThatTheHolderMade() {
+    tree.revision = Revision.LATEST;
+    Command made = created("x");
+    send(batch(1).addCommands(made));
+    List<Operation> commands = commandsOn(made.getNewInode());
+    commands.removeIf(Operation::hasRequestAllowance); // changes only what counts for quotas
+    assertThat(commands).anyMatch(Operation::hasMoveFile).anyMatch(Operation::hasTakeHome);
+    for (Operation command : commands) {
+      assertThat(tree.run(command.toBuilder()).getDelegatedList())
+          .as("%s", command.getOperationCase())
+          .containsExactly(made.getNewInode());
+    }
+    send(batch(2).addReturned(directory));
+    assertThat(tree.namespace.inodes().delegations().isEmpty()).isTrue();
+  }
+
+  @Test
+  void inOldLogsOnlyDirectoriesAreDelegated() {
+    Command made = created("x");
+    send(batch(1).addCommands(made));
+    assertThat(tree.open(made.getNewInode(), NODE, false).getErrno()).isZero();
+  }
+
+  @Test
+  void aSnapshotKeepsWhichFilesAreDelegated() throws IOException {
+    tree.revision = Revision.LATEST;
+    long first = Tree.inode(tree.run(Operation.newBuilder().setReserveInodes(60_000)));
+    number = first;
+    Delegated.Builder batch = batch(1);
+    for (int i = 0; i < 60_000; i++) {
+      batch.addCommands(created("f" + i));
+    }
+    send(batch);
+    Replica replica = new Replica();
+    tree.history.forEach(replica::apply);
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (Replica.Snapshot snapshot = replica.snapshot()) {
+      snapshot.writeTo(bytes);
+    }
+    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    long[] held = replica.read(names -> names.inodes().delegations().of(NODE).toArray());
+    assertThat(held).hasSize(60_001).startsWith(directory, first).endsWith(number - 1);
+  }
+
+  @Test
+  void aHolderIsNotForgottenHoweverLongItIsAway() {
+    tree.revision = Revision.LATEST;
+    send(batch(1));
+    tree.expire(NODE);
+    tree.later(Duration.ofDays(2));
+    tree.join("b", 2);
+    assertThat(tree.join("a", NODE).getJoined().getNode()).isEqualTo(NODE);
   }
 
   @Test

@@ -37,6 +37,10 @@ public final class Tree {
 
   final Namespace namespace = new Namespace();
   final List<Command> history = new ArrayList<>();
+
+  /** The rules for the next commands. 0: those of the oldest logs. */
+  int revision;
+
   private long seconds = 1_000;
   private long lastInode = ROOT;
 
@@ -48,6 +52,7 @@ public final class Tree {
     Command.Builder command =
         Command.newBuilder()
             .setStamp(Messages.time(++seconds * 1_000_000_000L))
+            .setRevision(revision)
             .setOperation(operation);
     if (operation.hasCreate()) {
       command.setNewInode(++lastInode);

@@ -1,0 +1,23 @@
+package io.regionfs.meta;
+
+/**
+ * Revisions of the rules by which the state machine applies commands. Each command in the log names
+ * its revision, so an old log leads to the state that it always led to.
+ *
+ * <p>A command gets the latest revision that both its caller and the leader know. Replicas are
+ * upgraded before nodes, so no replica meets a revision that it does not know.
+ */
+public final class Revision {
+  /** A file that a node makes in a delegated directory is delegated, too. */
+  public static final int DELEGATES_NEW_FILES = 1;
+
+  /** Times follow a clock that was set back: see {@link io.regionfs.model.ChangeTimes}. */
+  public static final int FOLLOWS_CLOCK = 1;
+
+  /** A node that has ended is not forgotten while directories are delegated to it. */
+  public static final int KEEPS_HOLDERS = 1;
+
+  public static final int LATEST = 1;
+
+  private Revision() {}
+}
