@@ -267,6 +267,12 @@ final class CommandSender implements AutoCloseable {
     return queue.returnsAny();
   }
 
+  /** Whether the service has no room for what this node sends. */
+  @GuardedBy("lock")
+  boolean isRefused() {
+    return refusal != null;
+  }
+
   /** Returns what this node does not have, but the service believes it has. */
   @GuardedBy("lock")
   void returnUnused(long inode) {

@@ -4,7 +4,10 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.DelegatedDirectories;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.DelegatedNamespace;
+import io.regionfs.metaserver.state.HeapNeeds;
+import io.regionfs.metaserver.state.NamedInodes;
 import io.regionfs.model.FsException;
+import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Acquire;
@@ -76,6 +79,10 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   private final int node;
   private final Consumer<InodeId> regions;
   private final CommandSender sender;
+  private final HeapLimit heap;
+
+  @GuardedBy("sender.lock")
+  private final PendingReturns pending = new PendingReturns();
 
   @GuardedBy("sender.lock")
   private DelegatedNamespace names;
@@ -137,7 +144,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       @Nullable Duration patience,
       Consumer<InodeId> regions)
       throws IOException {
-    this(service, node, journal, patience, regions, PAUSE);
+    this(service, node, journal, patience, regions, PAUSE, HeapLimit.ofProcess());
   }
 
   /**
@@ -150,8 +157,10 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       List<Path> journal,
       @Nullable Duration patience,
       Consumer<InodeId> regions,
-      Duration pause)
+      Duration pause,
+      HeapLimit heap)
       throws IOException {
+    this.heap = heap;
     this.service = service;
     this.regions = regions;
     this.asking = new AskingTimes(pause);
@@ -176,6 +185,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     @Override
     public void committed() {
       names.committed();
+      pending.clear();
       any = names.count() > 0;
     }
 
@@ -191,13 +201,19 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     }
   }
 
+  /** Whether this node can take more directories. */
+  @GuardedBy("sender.lock")
+  private boolean hasRoom() {
+    return names.count() < MOST_INODES && !heap.isFull();
+  }
+
   // ---- new directories
 
   @Override
   public void request(Create.Builder directory) {
     sender.lock.lock();
     try {
-      if (!sender.isClosed() && !sender.isSuspended() && names.count() < MOST_INODES) {
+      if (!sender.isClosed() && !sender.isSuspended() && hasRoom()) {
         directory.setDelegateTo(node).setJournal(sender.journalId());
       }
     } finally {
@@ -290,7 +306,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     return acquisition == null
         && !sender.isClosed()
         && !sender.returnsUnused()
-        && names.count() < MOST_INODES
+        && hasRoom()
+        && !sender.isRefused()
         && System.nanoTime() - noneBefore >= 0;
   }
 
@@ -346,6 +363,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   private void failed(Acquisition asked, FsException failure) {
     LOG.debug("Directory {} was not acquired: {}", asked.directory, failure.getMessage());
     switch (failure.errno()) {
+      case ENOSPC -> asking.refused(asked.directory, PAUSE.toNanos(), System.nanoTime());
       case EINVAL -> noneBefore = System.nanoTime() + UNKNOWN_PAUSE_NANOS;
       case EINTR, ETIMEDOUT, ENOTCONN -> {
         sender.returnUnused(asked.directory);
@@ -362,7 +380,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   @GuardedBy("sender.lock")
   private boolean hasAwaitedAcquisition(long start) {
     long left = ACQUIRING_NANOS - (System.nanoTime() - start);
-    if (acquisition == null || left <= 0) {
+    if (acquisition == null || left <= 0 || sender.isRefused()) {
       return false;
     }
     sender.await(start, left);
@@ -416,7 +434,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       if (covered && (sender.isActive() || service.isLeaseHeld())) {
         return names.query(query);
       }
-      while (sender.returnsAny()) {
+      while (awaitsReturn(List.of(NamedInodes.of(query)))) {
         sender.await(start);
       }
       return null;
@@ -428,6 +446,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   @Override
   public @Nullable Reply carryOut(Operation.Builder builder) {
     Operation operation = builder.build();
+    makeRoom(operation);
     if (!any && acquisition == null && changedBy(operation).isEmpty()) {
       return null;
     }
@@ -457,6 +476,37 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   }
 
   /**
+   * Whether a call to the service has to wait until returns are committed. If the service has no
+   * room for them, only calls about the returned inodes do, and fail.
+   */
+  @GuardedBy("sender.lock")
+  private boolean awaitsReturn(List<Long> named) {
+    return sender.returnsAny() && (!sender.isRefused() || pending.containsAny(named));
+  }
+
+  /** Returns all directories if the heap is full. The service then decides about the operation. */
+  private void makeRoom(Operation operation) {
+    long bytes = any || heap.isFull() ? HeapNeeds.of(operation) : 0;
+    if (bytes == 0 || heap.admits(bytes) || !any) {
+      return;
+    }
+    sender.lock();
+    try {
+      returnAll();
+    } finally {
+      sender.lock.unlock();
+    }
+  }
+
+  @GuardedBy("sender.lock")
+  private void returnAll() {
+    List<Long> directories = names.directories();
+    if (!directories.isEmpty()) {
+      var unused = giveBack(directories);
+    }
+  }
+
+  /**
    * Does the next step before the service can carry out an operation. That may also make it one for
    * this node.
    *
@@ -465,7 +515,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
    */
   @GuardedBy("sender.lock")
   private boolean isReadyForService(Operation operation, Deque<Long> due, long start) {
-    if (sender.returnsAny()) {
+    if (awaitsReturn(NamedInodes.of(operation))) {
       sender.await(start);
       return false;
     }
@@ -571,8 +621,14 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     Set<Long> directories = withAncestors(wanted);
     List<Long> returned = new ArrayList<>(directories);
     returned.addAll(names.nameless());
-    names.remove(names.leavingWith(directories));
+    List<Long> left = names.leavingWith(directories);
+    names.remove(left);
+    if (!sender.returnsAny()) {
+      pending.clear();
+    }
+    pending.add(left);
     sender.addReturned(returned);
+    heap.freed();
     return directories;
   }
 
@@ -613,10 +669,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
         sender.await(start);
       }
       // The service has closed the files of this node, which it had open here.
-      List<Long> directories = names.directories();
-      if (!directories.isEmpty()) {
-        var unused = giveBack(directories);
-      }
+      returnAll();
       while (sender.returnsAny()) {
         sender.await(start);
       }

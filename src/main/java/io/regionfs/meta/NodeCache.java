@@ -28,8 +28,12 @@ import org.slf4j.LoggerFactory;
  */
 final class NodeCache {
   private static final Logger LOG = LoggerFactory.getLogger(NodeCache.class);
-  private static final int MOST_INODES = 200_000;
-  private static final long MOST_WEIGHT = 2_000_000;
+
+  /** Fewer in a small heap: one for every 8 KiB. */
+  private static final int MOST_INODES =
+      (int) Math.min(200_000, Runtime.getRuntime().maxMemory() >> 13);
+
+  private static final long MOST_WEIGHT = 10L * MOST_INODES;
 
   private final long mostInodes;
   private final long mostWeight;

@@ -83,7 +83,8 @@ import org.jspecify.annotations.Nullable;
  * cannot deadlock as long as nodes answer recalls without waiting for calls of their own.
  */
 final class CacheLeases implements AutoCloseable {
-  static final int MOST_GRANTS = 1_000_000;
+  /** Fewer in a small heap. */
+  static final int MOST_GRANTS = (int) Math.min(1_000_000, Runtime.getRuntime().maxMemory() >> 10);
 
   /**
    * How long an inode gets no leases after a recall. Leases on an inode that changes all the time
@@ -185,7 +186,7 @@ final class CacheLeases implements AutoCloseable {
       }
       if (found instanceof Delegated delegated) {
         return delegations.afterReturn(
-            request.getNode(), false, delegated.directories, () -> answer(request));
+            request.getNode(), delegated.directories, () -> answer(request));
       }
       hold = (PendingChange) found;
     }

@@ -1,8 +1,10 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.proto.Close;
 import io.regionfs.proto.Operation;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -29,17 +31,36 @@ final class DeferredOpens {
   static boolean covers(Operation operation) {
     return switch (operation.getOperationCase()) {
       case OPEN -> !operation.getOpen().getWrite();
-      case CLOSE -> !operation.getClose().getWrite() && !operation.getClose().hasSettled();
+      case CLOSE, CLOSE_FILES ->
+          closes(operation).stream().noneMatch(close -> close.getWrite() || close.hasSettled());
       default -> false;
     };
   }
 
+  /** The closes of an operation that closes one file or several. */
+  static List<Close> closes(Operation operation) {
+    return operation.hasClose()
+        ? List.of(operation.getClose())
+        : operation.getCloseFiles().getClosesList();
+  }
+
   /** Adds the operation. False if too many are deferred already. */
   boolean owe(Operation operation) {
-    Reader reader =
-        operation.hasOpen()
-            ? new Reader(operation.getOpen().getInode(), operation.getOpen().getNode())
-            : new Reader(operation.getClose().getInode(), operation.getClose().getNode());
+    if (operation.hasOpen()) {
+      return owe(
+          new Reader(operation.getOpen().getInode(), operation.getOpen().getNode()), operation);
+    }
+    boolean all = true;
+    for (Close close : closes(operation)) {
+      all &=
+          owe(
+              new Reader(close.getInode(), close.getNode()),
+              Operation.newBuilder().setClose(close).build());
+    }
+    return all;
+  }
+
+  private boolean owe(Reader reader, Operation operation) {
     if (deferred.size() >= MOST && !deferred.containsKey(reader)) {
       return false;
     }

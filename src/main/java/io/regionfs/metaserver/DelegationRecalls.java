@@ -12,6 +12,7 @@ import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -34,8 +35,8 @@ import org.slf4j.LoggerFactory;
  * out in it.
  *
  * <p>If the node has ended without returning its directories, the calls fail with EIO: some names
- * in them may be known to that node only. If the log has no room for the return, commands fail with
- * ENOSPC, and queries wait. Safe for use by many threads; no caller waits.
+ * in them may be known to that node only. If the log has no room for the return, they fail with
+ * ENOSPC. Safe for use by many threads; no caller waits.
  */
 final class DelegationRecalls implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(DelegationRecalls.class);
@@ -49,6 +50,9 @@ final class DelegationRecalls implements AutoCloseable {
 
   /** One for each directory that somebody waits for. */
   private final Map<Long, Awaited> awaited = new ConcurrentHashMap<>();
+
+  /** The nodes that are returning everything. */
+  private final Set<Integer> returningAll = ConcurrentHashMap.newKeySet();
 
   private final ExecutorService executor =
       Executors.newCachedThreadPool(DaemonThreads.numbered("delegation-recall"));
@@ -64,8 +68,8 @@ final class DelegationRecalls implements AutoCloseable {
     private final AtomicReference<CompletableFuture<@Nullable Reply>> noRoom =
         new AtomicReference<>(new CompletableFuture<>());
 
-    CompletableFuture<@Nullable Reply> outcome(boolean change) {
-      return change ? outcome.applyToEither(noRoom.get(), Function.identity()) : outcome;
+    CompletableFuture<@Nullable Reply> outcome() {
+      return outcome.applyToEither(noRoom.get(), Function.identity());
     }
   }
 
@@ -85,12 +89,11 @@ final class DelegationRecalls implements AutoCloseable {
    * Calls the supplier when none of these directories is delegated any more.
    *
    * @param asker the node that needs them; 0: another client
-   * @param change whether they are needed for a command, which fails if the log has no room
    */
   CompletableFuture<Reply> afterReturn(
-      int asker, boolean change, List<Long> directories, Supplier<CompletableFuture<Reply>> next) {
+      int asker, List<Long> directories, Supplier<CompletableFuture<Reply>> next) {
     return returned(asker, directories)
-        .outcome(change)
+        .outcome()
         .thenComposeAsync(
             refusal -> {
               if (refusal != null) {
@@ -102,9 +105,28 @@ final class DelegationRecalls implements AutoCloseable {
                           directories.stream()
                               .filter(names.inodes().delegations()::isDelegated)
                               .toList());
-              return left.isEmpty() ? next.get() : afterReturn(asker, change, left, next);
+              return left.isEmpty() ? next.get() : afterReturn(asker, left, next);
             },
             executor);
+  }
+
+  /**
+   * Asks all living nodes for all their directories, unless they are being asked. Does not wait.
+   */
+  @SuppressWarnings("FutureReturnValueIgnored") // after a failure, the next call asks again
+  void recallAll() {
+    int[] holders =
+        replica.read(
+            names ->
+                names.inodes().delegations().nodes().filter(names.nodes()::isLiving).toArray());
+    for (int holder : holders) {
+      if (returningAll.add(holder)) {
+        List<Long> held = replica.read(names -> names.inodes().directoriesDelegatedTo(holder));
+        CompletableFuture<Reply> done = CompletableFuture.completedFuture(FixedReplies.DONE);
+        (held.isEmpty() ? done : afterReturn(holder, held, () -> done))
+            .whenComplete((reply, failure) -> returningAll.remove(holder));
+      }
+    }
   }
 
   /** Waits for the first directory. The recall names the others too, if there is none yet. */

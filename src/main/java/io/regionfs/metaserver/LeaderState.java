@@ -5,6 +5,7 @@ import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
+import io.regionfs.model.HeapLimit;
 import io.regionfs.proto.Acquire;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Operation;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaderState implements AutoCloseable {
   private final long term;
+  private final Admission admission;
   private final Proposals proposals;
   private final NodeMembership members;
   private final ClientLeases clients;
@@ -46,9 +48,11 @@ final class LeaderState implements AutoCloseable {
       ReplicatedLog log,
       @Nullable NodeCalls nodes,
       Clocks clocks,
+      HeapLimit heap,
       ServiceMetrics metrics) {
+    this.admission = new Admission(log, heap, replica);
     this.term = term;
-    this.proposals = new Proposals(log, term, replica, clocks, metrics);
+    this.proposals = new Proposals(log, term, replica, admission, clocks, metrics);
     this.replica = replica;
     this.wall = clocks.wall();
     this.acquisitions =
@@ -154,7 +158,7 @@ final class LeaderState implements AutoCloseable {
     }
     if (waitsForReturn(refusal)) {
       return delegations.afterReturn(
-          request.getNode(), true, refusal.getDelegatedList(), () -> propose(request, operation));
+          request.getNode(), refusal.getDelegatedList(), () -> propose(request, operation));
     }
     return current
         ? CompletableFuture.completedFuture(refusal)
@@ -176,13 +180,16 @@ final class LeaderState implements AutoCloseable {
             reply -> {
               if (waitsForReturn(reply)) {
                 return delegations.afterReturn(
-                    request.getNode(),
-                    true,
-                    reply.getDelegatedList(),
-                    () -> propose(request, operation));
+                    request.getNode(), reply.getDelegatedList(), () -> propose(request, operation));
               }
-              if (operation.hasDelegated() && reply.getErrno() == Errno.ENOSPC.code()) {
-                delegations.refused(operation.getDelegated().getNode(), reply);
+              // A holder that waits for inode numbers sends no return either.
+              if ((operation.hasDelegated() || operation.hasReserveInodes())
+                  && reply.getErrno() == Errno.ENOSPC.code()) {
+                delegations.refused(
+                    operation.hasDelegated()
+                        ? operation.getDelegated().getNode()
+                        : request.getNode(),
+                    reply);
               }
               if (operation.hasDelegated()) {
                 return CompletableFuture.completedFuture(
@@ -209,7 +216,7 @@ final class LeaderState implements AutoCloseable {
     return held.isEmpty()
         ? CompletableFuture.completedFuture(reply)
         : delegations
-            .afterReturn(asker, true, held, () -> CompletableFuture.completedFuture(reply))
+            .afterReturn(asker, held, () -> CompletableFuture.completedFuture(reply))
             .thenApply(returnedOrAway -> reply); // a node that is away adds nothing
   }
 
@@ -223,7 +230,9 @@ final class LeaderState implements AutoCloseable {
     }
     Acquire asked = request.getOperation().getAcquire();
     long directory =
-        acquisitions.choose(asked, inode -> caches.isCachedByOthers(inode, asked.getNode()));
+        admission.isShort()
+            ? 0
+            : acquisitions.choose(asked, inode -> caches.isCachedByOthers(inode, asked.getNode()));
     if (directory == 0) {
       return CompletableFuture.completedFuture(acquisitions.refusal(asked));
     }
@@ -257,6 +266,15 @@ final class LeaderState implements AutoCloseable {
   void lookForUnsettled() {
     if (reconciler != null) {
       reconciler.look();
+    }
+  }
+
+  /** Does what depends on time alone. To be called many times a second. */
+  void tick() {
+    caches.tick();
+    if (admission.isShort()) {
+      delegations
+          .recallAll(); // holders would go on acknowledging changes for which there is no room
     }
   }
 

@@ -1,6 +1,6 @@
 package io.regionfs.metaserver;
 
-/** The command was not appended, because the disk of the log has no room for now. */
+/** The command was not appended, because the disk or the heap has no room for it now. */
 public final class LogFullException extends RuntimeException {
   public LogFullException(String detail) {
     super(detail);

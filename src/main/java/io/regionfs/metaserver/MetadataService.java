@@ -7,6 +7,7 @@ import io.regionfs.metaserver.LeaderState.Clocks;
 import io.regionfs.metaserver.ReplicatedLog.Leadership;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.model.HeapLimit;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -42,6 +43,7 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
   private final Replica replica;
   private final ReplicatedLog log;
   private final Clocks clocks;
+  private final HeapLimit heap;
   private final @Nullable NodeCalls nodes;
   private final ServiceMetrics metrics;
   private final RequestRouter answering;
@@ -79,7 +81,8 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
         group,
         transport,
         registry,
-        new Clocks(InstantSource.system(), MetadataService::sinceBoot));
+        new Clocks(InstantSource.system(), MetadataService::sinceBoot),
+        HeapLimit.ofProcess());
     sweeper.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
     long period = Math.max(1, options.lease().toMillis() / SWEEPS_PER_LEASE);
     sweeper.scheduleWithFixedDelay(this::expireLeases, period, period, TimeUnit.MILLISECONDS);
@@ -96,11 +99,13 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
       @Nullable ReplicaGroup group,
       @Nullable RpcTransport transport,
       MeterRegistry registry,
-      Clocks clocks) {
+      Clocks clocks,
+      HeapLimit heap) {
     this.options = options;
     this.replica = replica;
     this.log = log;
     this.clocks = clocks;
+    this.heap = heap;
     this.nodes = transport == null ? null : new NodeCalls(transport, replica);
     this.metrics = new ServiceMetrics(registry);
     this.answering = new RequestRouter(options, replica, log, clocks.lease(), metrics);
@@ -164,7 +169,8 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
       LOG.info("No longer leads in term {}", before.term());
     }
     if (now.leads() && !closed) {
-      LeaderState next = new LeaderState(options, now.term(), replica, log, nodes, clocks, metrics);
+      LeaderState next =
+          new LeaderState(options, now.term(), replica, log, nodes, clocks, heap, metrics);
       leading = next;
       LOG.info("Leads in term {}", now.term());
       next.lookForUnsettled();
@@ -202,12 +208,15 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
     }
   }
 
-  /** Continues the replies that wait for a cache whose lease has expired. */
+  /**
+   * Continues the replies that wait for a cache whose lease has expired, and recalls delegations if
+   * room is short.
+   */
   void tick() {
     try {
       LeaderState now = leading;
       if (now != null) {
-        now.caches().tick();
+        now.tick();
       }
     } catch (RuntimeException e) {
       // An exception would stop the timer.

@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
@@ -64,6 +65,9 @@ final class OrphanReconciler implements AutoCloseable {
   /** The inode that is being settled; 0 if a node has opened it since. */
   private volatile long watched;
 
+  /** Files that are to be settled when their holder has returned them. */
+  private final Set<Long> delegated = ConcurrentHashMap.newKeySet();
+
   private volatile boolean closed;
 
   /** The next attempt for members that were silent. Only the thread uses it. */
@@ -100,6 +104,14 @@ final class OrphanReconciler implements AutoCloseable {
     if (opened || operation.hasDelegated() || operation.hasMoveFile()) {
       watched = 0;
     }
+    if (operation.getDelegated().getReturnedCount() > 0
+        && delegated.removeIf(file -> !isDelegated(file))) {
+      look();
+    }
+  }
+
+  private boolean isDelegated(long file) {
+    return replica.read(names -> names.inodes().delegations().isDelegated(file));
   }
 
   /**
@@ -142,6 +154,11 @@ final class OrphanReconciler implements AutoCloseable {
     if (!isUnsettled(file)) {
       return 0;
     }
+    delegated.add(file.inode()); // before the check, so that no return is missed
+    if (isDelegated(file.inode())) {
+      return 0;
+    }
+    delegated.remove(file.inode());
     Query query = Query.newBuilder().setAttributesOf(file.inode()).build();
     Attributes known = replica.read(n -> n.query(query)).getAttributes();
     HomeCall stat =

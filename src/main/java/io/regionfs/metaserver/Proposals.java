@@ -37,6 +37,7 @@ final class Proposals {
   private final ReplicatedLog log;
   private final long term;
   private final Replica replica;
+  private final Admission admission;
   private final Clocks clocks;
   private final ServiceMetrics metrics;
 
@@ -45,6 +46,10 @@ final class Proposals {
 
   @GuardedBy("this")
   private long lastStamp;
+
+  /** The outcome of the last command that the log has taken. */
+  @GuardedBy("this")
+  private CompletableFuture<Reply> last = CompletableFuture.completedFuture(FixedReplies.DONE);
 
   @GuardedBy("this")
   private long lastInode;
@@ -56,7 +61,14 @@ final class Proposals {
   /**
    * @param term the term in which this replica leads; it has applied all commands of earlier terms
    */
-  Proposals(ReplicatedLog log, long term, Replica replica, Clocks clocks, ServiceMetrics metrics) {
+  Proposals(
+      ReplicatedLog log,
+      long term,
+      Replica replica,
+      Admission admission,
+      Clocks clocks,
+      ServiceMetrics metrics) {
+    this.admission = admission;
     this.metrics = metrics;
     this.log = log;
     this.term = term;
@@ -68,7 +80,8 @@ final class Proposals {
   }
 
   /**
-   * Proposes a client's command. The reply is ENOSPC if the log is full, unless
+   * Proposes a client's command. The reply is ENOSPC if the log is full or {@link Admission}
+   * refuses it, unless
    *
    * <ul>
    *   <li>the command was carried out before: then the reply is the earlier one;
@@ -89,7 +102,7 @@ final class Proposals {
         .exceptionallyCompose(
             failure ->
                 cause(failure) instanceof LogFullException full
-                    ? answered(request, operation, full)
+                    ? answered(command, full)
                     : CompletableFuture.failedFuture(logFailure(failure)));
   }
 
@@ -120,9 +133,19 @@ final class Proposals {
   }
 
   private synchronized CompletableFuture<Reply> propose(Command.Builder command) {
-    Iterator<Operation> due = deferred.all();
-    while (due.hasNext() && isTaken(send(Command.newBuilder().setOperation(due.next())))) {
-      due.remove();
+    String refusal = admission.refusal(command.getOperation());
+    return refusal.isEmpty()
+        ? sendAfterDeferred(command)
+        : CompletableFuture.failedFuture(new LogFullException(refusal));
+  }
+
+  @GuardedBy("this")
+  private CompletableFuture<Reply> sendAfterDeferred(Command.Builder command) {
+    for (Iterator<Operation> due = deferred.all(); due.hasNext(); due.remove()) {
+      CompletableFuture<Reply> outcome = send(Command.newBuilder().setOperation(due.next()));
+      if (!isTaken(outcome)) {
+        return outcome;
+      }
     }
     return send(command);
   }
@@ -147,6 +170,7 @@ final class Proposals {
     }
     long start = System.nanoTime();
     CompletableFuture<Reply> outcome = log.propose(command.build(), term);
+    last = isTaken(outcome) ? outcome : last;
     if (command.getClockStep() != 0 && isTaken(outcome)) {
       LOG.warn(
           "The clock of this host was set {} by {} s",
@@ -165,23 +189,38 @@ final class Proposals {
    * The reply when the log has no room: the earlier reply if the command is a repetition, a reply
    * without the log if the command can be deferred, or else ENOSPC.
    */
-  private CompletableFuture<Reply> answered(
-      Request request, Operation operation, LogFullException full) {
+  private CompletableFuture<Reply> answered(Command.Builder command, LogFullException full) {
+    Reply refusal = FixedReplies.refusal(Errno.ENOSPC, "no change is taken: " + full.getMessage());
     return barrier(log)
-        .thenApply(
+        .thenCompose(
             passed -> {
               Reply answer =
                   replica.<@Nullable Reply>read(
                       namespace ->
-                          namespace.answered(request.getClientId(), request.getSequence()));
-              answer = answer != null ? answer : deferred(operation);
+                          namespace.answered(command.getClientId(), command.getSequence()));
               return answer != null
-                  ? answer
-                  : FixedReplies.refusal(Errno.ENOSPC, "no change is taken: " + full.getMessage());
+                  ? CompletableFuture.completedFuture(answer)
+                  : deferOr(refusal, command);
             });
   }
 
-  private synchronized @Nullable Reply deferred(Operation operation) {
+  private synchronized CompletableFuture<Reply> deferOr(Reply refusal, Command.Builder command) {
+    if (command.getOperation().hasOpen()
+        && DeferredOpens.covers(command.getOperation())
+        && !last.isDone()) {
+      // The command in progress may remove the file, so only the log can put the two in order.
+      CompletableFuture<Reply> outcome = sendAfterDeferred(command);
+      if (isTaken(outcome)) {
+        return outcome.exceptionallyCompose(
+            failure -> CompletableFuture.failedFuture(logFailure(failure)));
+      }
+    }
+    Reply reply = deferred(command.getOperation());
+    return CompletableFuture.completedFuture(reply == null ? refusal : reply);
+  }
+
+  @GuardedBy("this")
+  private @Nullable Reply deferred(Operation operation) {
     long opened = operation.getOpen().getInode();
     if (!DeferredOpens.covers(operation)
         || replica.<Boolean>read(names -> names.inodes().delegations().isDelegated(opened))) {

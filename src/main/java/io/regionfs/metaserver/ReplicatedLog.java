@@ -33,6 +33,14 @@ public interface ReplicatedLog extends AutoCloseable {
    */
   CompletableFuture<Void> barrier();
 
+  /**
+   * Why the log has only its reserve left; empty if it has room. It takes every command until the
+   * reserve is used up, so the caller has to choose.
+   */
+  default String shortage() {
+    return "";
+  }
+
   /** Who leads, as far as this replica knows. */
   Leadership leadership();
 

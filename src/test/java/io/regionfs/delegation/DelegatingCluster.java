@@ -7,11 +7,11 @@ import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
 import io.regionfs.meta.NewInode;
 import io.regionfs.meta.RecallHandler;
-import io.regionfs.metaserver.LocalLog;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.metaserver.MetadataService;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.FakeHeap;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -44,6 +44,7 @@ final class DelegatingCluster implements AutoCloseable {
   private static final Duration PAUSE = Duration.ofMillis(1);
 
   final Replica replica = new Replica();
+  final FillingLog log = new FillingLog(replica);
   private final LocalTransport transport = new LocalTransport();
   private final MetadataService service;
   private final InetSocketAddress address;
@@ -67,7 +68,7 @@ final class DelegatingCluster implements AutoCloseable {
         new MetadataService(
             new MetadataOptions("cluster-x", "here", lease, PAUSE),
             replica,
-            new LocalLog(replica),
+            log,
             null,
             transport,
             new SimpleMeterRegistry());
@@ -107,6 +108,7 @@ final class DelegatingCluster implements AutoCloseable {
   /** A node with what it needs to call the service and to be called. */
   final class Node implements Membership.Listener, AutoCloseable {
     final MetadataClient metadata;
+    final FakeHeap heap = new FakeHeap();
     private final String name;
     private final RpcClient client = transport.client(address);
     private final RecallHandler recalls;
@@ -142,7 +144,8 @@ final class DelegatingCluster implements AutoCloseable {
               journal,
               null,
               file -> regions.put(file, journalBytes()),
-              PAUSE);
+              PAUSE,
+              heap.limit);
       directories.start();
       metadata.delegate(directories);
       return directories;

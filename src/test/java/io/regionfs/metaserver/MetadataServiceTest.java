@@ -9,17 +9,22 @@ import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
+import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.Link;
+import io.regionfs.proto.LockKind;
 import io.regionfs.proto.Membership;
 import io.regionfs.proto.NodeInfo;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
+import io.regionfs.proto.Remove;
 import io.regionfs.proto.Renew;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.proto.SetXattr;
 import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
 import java.time.Instant;
@@ -87,6 +92,45 @@ class MetadataServiceTest extends ServiceFixture<LocalLog> {
   }
 
   @Test
+  void aFullHeapRefusesWhatWouldGrowAndNamesTheCure() {
+    long file = Tree.inode(create("a"));
+    heap.setFull(true);
+    List<Operation.Builder> growing =
+        List.of(
+            Operation.newBuilder().setCreate(Tree.creation(ROOT, "b", FileType.FILE_TYPE_SYMLINK)),
+            Operation.newBuilder()
+                .setLink(Link.newBuilder().setInode(file).setParent(ROOT).setName(Tree.bytes("b"))),
+            Operation.newBuilder()
+                .setSetXattr(SetXattr.newBuilder().setInode(file).setName(Tree.bytes("user.x"))));
+    for (Operation.Builder operation : growing) {
+      Reply reply = command(operation);
+      assertThat(Tree.errno(reply)).isEqualTo(Errno.ENOSPC);
+      assertThat(reply.getDetail()).contains("REGIONFS_JAVA_OPTS");
+    }
+    Remove.Builder remove = Remove.newBuilder().setParent(ROOT).setName(Tree.bytes("a"));
+    assertThat(command(Operation.newBuilder().setRemove(remove)).getErrno()).isZero();
+    heap.setFull(false);
+    assertThat(create("b").getErrno()).isZero();
+  }
+
+  @Test
+  void aFullHeapHasRoomForAThousandLocks() {
+    int node = join("a", 1).getJoined().getNode();
+    long file = Tree.inode(create("a"));
+    command(Operation.newBuilder().setOpen(Open.newBuilder().setInode(file).setNode(node)));
+    heap.setFull(true);
+    FileLock.Builder lock =
+        FileLock.newBuilder().setInode(file).setNode(node).setKind(LockKind.LOCK_KIND_SHARED);
+    for (int owner = 1; owner <= 1000; owner++) {
+      assertThat(command(Operation.newBuilder().setLock(lock.setOwner(owner))).getErrno()).isZero();
+    }
+    assertThat(Tree.errno(command(Operation.newBuilder().setLock(lock.setOwner(0)))))
+        .isEqualTo(Errno.ENOSPC);
+    lock.setOwner(1).setKind(LockKind.LOCK_KIND_UNLOCK);
+    assertThat(command(Operation.newBuilder().setLock(lock)).getErrno()).isZero();
+  }
+
+  @Test
   void joiningTellsTheTerms() {
     Reply reply = join("a", 1);
     assertThat(reply.getJoined().getNode()).isEqualTo(1);
@@ -144,7 +188,8 @@ class MetadataServiceTest extends ServiceFixture<LocalLog> {
             null,
             null,
             new CompositeMeterRegistry(),
-            new Clocks(() -> now, () -> now))) {
+            new Clocks(() -> now, () -> now),
+            heap.limit)) {
       List<Reply> replies = new ArrayList<>();
       Membership.Builder renew = Membership.newBuilder().setRenew(Renew.newBuilder().setNode(1));
       next.handle(Request.newBuilder().setMembership(renew).build(), replies::add);

@@ -6,6 +6,7 @@ import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.metaserver.LeaderState.Clocks;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.metaserver.state.Tree;
+import io.regionfs.model.FakeHeap;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.local.LocalTransport;
@@ -34,6 +35,7 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
   volatile Duration clockAhead = Duration.ZERO;
 
   final Replica replica = new Replica();
+  final FakeHeap heap = new FakeHeap();
   final L log;
   final MetadataService service;
   private final @Nullable LocalTransport transport;
@@ -57,7 +59,8 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
             null,
             transport,
             new CompositeMeterRegistry(),
-            new Clocks(() -> now.plus(clockAhead), () -> now));
+            new Clocks(() -> now.plus(clockAhead), () -> now),
+            heap.limit);
   }
 
   /** As given to the constructor. */

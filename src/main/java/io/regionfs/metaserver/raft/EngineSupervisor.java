@@ -32,13 +32,14 @@ final class EngineSupervisor implements LogStateMachine.Events {
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(10);
   private static final Duration HANDOVER_PAUSE = Duration.ofSeconds(30);
   private static final int CLOSE_SECONDS = 30;
+  private static final int SNAPSHOT_BYTES_PER_INODE = 100;
 
   private final RaftOptions options;
   private final Replica replica;
   private final LeaderTracker leaders;
   private final Appender appender;
   private final ReadBarriers barriers;
-  private final LongSupplier freeBytes;
+  private final DiskSpace space;
   private final ExecutorService workers =
       Executors.newCachedThreadPool(task -> named(task, "work"));
   private final ScheduledExecutorService watch =
@@ -50,7 +51,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
   private volatile @Nullable Engine engine;
   private volatile @Nullable LogStateMachine machine;
   private volatile boolean alone;
-  private volatile boolean full;
+
   private volatile boolean broken;
   private volatile String reason = "";
 
@@ -78,7 +79,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
     this.leaders = leaders;
     this.appender = appender;
     this.barriers = barriers;
-    this.freeBytes = freeBytes;
+    this.space = new DiskSpace(options.directory(), options.minFreeBytes(), freeBytes);
     this.snapshots = new Snapshots(replica, workers);
     this.schedule = new SnapshotSchedule(options, snapshots);
   }
@@ -92,7 +93,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
   @SuppressWarnings("FutureReturnValueIgnored") // the task reports its own failures
   synchronized void begin() throws IOException {
     live();
-    checkSpace();
+    space.check();
     watch.scheduleWithFixedDelay(
         this::lookAfter, WATCH_MILLIS, WATCH_MILLIS, TimeUnit.MILLISECONDS);
     if (options.role() != RaftOptions.Role.HERMIT) {
@@ -142,8 +143,8 @@ final class EngineSupervisor implements LogStateMachine.Events {
     return alone;
   }
 
-  boolean isFull() {
-    return full;
+  DiskSpace space() {
+    return space;
   }
 
   /**
@@ -153,12 +154,8 @@ final class EngineSupervisor implements LogStateMachine.Events {
     if (broken) {
       return "the log's engine has stopped and is tried again: " + reason;
     }
-    if (full) {
-      return String.format(
-          "no room for the log: %s has less than %d MiB free",
-          options.directory(), options.minFreeBytes() >> 20);
-    }
-    return snapshots.trouble();
+    String shortage = space.shortage();
+    return shortage.isEmpty() ? snapshots.trouble() : shortage;
   }
 
   LatestSnapshot lastSnapshot() {
@@ -201,7 +198,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
         if (closed) {
           return;
         }
-        checkSpace();
+        space.check();
         Engine current = engine;
         if (current != null && current.node().getNodeState() == State.STATE_ERROR && !broken) {
           broke("it reports an error");
@@ -210,7 +207,10 @@ final class EngineSupervisor implements LogStateMachine.Events {
           liveAgain();
         } else if (current != null) {
           handOverIfFull(current);
-          schedule.look(current);
+          space.refill();
+          if (space.hasRoomFor(snapshotBytes())) {
+            schedule.look(current);
+          }
         }
       }
     } catch (RuntimeException e) {
@@ -242,17 +242,18 @@ final class EngineSupervisor implements LogStateMachine.Events {
     }
   }
 
-  private void checkSpace() {
-    boolean wasFull = full;
-    full = freeBytes.getAsLong() < options.minFreeBytes();
-    if (full != wasFull) {
-      LOG.warn("{}", full ? trouble() : "There is room for the log again");
-    }
+  /** What the next snapshot may take. One that does not fit would use up the log's reserve. */
+  private long snapshotBytes() {
+    long inodes = replica.read(names -> names.inodes().count());
+    return Math.max(snapshots.last().bytes() / 4 * 5, inodes * SNAPSHOT_BYTES_PER_INODE);
   }
 
   @GuardedBy("this")
   private void handOverIfFull(Engine current) {
-    if (full && leaders.known().leads() && !alone && System.nanoTime() - mayHandOverAt >= 0) {
+    if (!space.shortage().isEmpty()
+        && leaders.known().leads()
+        && !alone
+        && System.nanoTime() - mayHandOverAt >= 0) {
       mayHandOverAt = System.nanoTime() + HANDOVER_PAUSE.toNanos();
       LOG.warn("Hands over leadership, as there is no room for the log");
       current.node().transferLeadershipTo(com.alipay.sofa.jraft.entity.PeerId.ANY_PEER);

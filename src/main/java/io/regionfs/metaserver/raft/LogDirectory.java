@@ -18,6 +18,7 @@ import java.util.regex.Pattern;
  *   log/       RocksDB; created before the first vote
  *   vote       the term and the last vote
  *   snapshot/  the last snapshot
+ *   reserve    space for the log when the disk is full; it holds no data
  * </pre>
  */
 public final class LogDirectory {
@@ -26,13 +27,14 @@ public final class LogDirectory {
   static final String LOG = "log";
   static final String VOTE = "vote";
   static final String SNAPSHOTS = "snapshot";
+  static final String RESERVE = "reserve";
 
   /** RocksDB creates this file with a database. */
   private static final String DATABASE = LOG + "/CURRENT";
 
   private static final Pattern OWN =
       Pattern.compile(
-          "(replica|vote)(\\.new)?|log\\.end"
+          "(replica|vote)(\\.new)?|log\\.end|reserve"
               + "|log(/(CURRENT|IDENTITY|LOCK|LOG(\\.old\\.\\d+)?|MANIFEST-\\d+"
               + "|OPTIONS-\\d+(\\.dbtmp)?|\\d+\\.(log|sst|dbtmp)))?"
               + "|snapshot(/(temp|snapshot_\\d+)"

@@ -77,7 +77,7 @@ public final class RaftLog implements ReplicatedLog, ReplicaGroup {
       return CompletableFuture.failedFuture(
           new NotLeading("does not lead in term " + term + ": " + now));
     }
-    if (supervisor.isFull()) {
+    if (!supervisor.space().mayAppend()) {
       return CompletableFuture.failedFuture(new LogFullException(supervisor.trouble()));
     }
     return appender.propose(command, term);
@@ -101,6 +101,11 @@ public final class RaftLog implements ReplicatedLog, ReplicaGroup {
                 throw new NotLeading("does not lead any more: " + leaders.known());
               }
             });
+  }
+
+  @Override
+  public String shortage() {
+    return supervisor.space().shortage();
   }
 
   @Override

@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  *     This is faster, but wrong where a machine can be suspended without noticing.
  * @param fsync without it, a power failure may lose acknowledged commands; the end of a process
  *     does not
- * @param minFreeBytes no change is accepted while the directory's filesystem has less free space
+ * @param minFreeBytes only commands that end or free something are accepted while the directory's
+ *     filesystem has less free space
  * @param secret what the other replicas must know to exchange their log with this one
  * @param encryption encrypts the log on its way to the other replicas; null: it is not
  */
