@@ -41,11 +41,11 @@ final class BackgroundProcess {
 
   static final String LOG_FILE = "regionfs.log";
   private static final String STDERR_FILE = "stderr.log";
-  
-/** Tells the launcher where to write that the JVM has run out of memory. */
-private static final String LOG_VARIABLE = "REGIONFS_BACKGROUND_LOG";
 
-private static final String READY = "ready";
+  /** Tells the launcher where to write that the JVM has run out of memory. */
+  private static final String LOG_VARIABLE = "REGIONFS_BACKGROUND_LOG";
+
+  private static final String READY = "ready";
   private static final String FAILED = "failed ";
 
   private BackgroundProcess() {}
@@ -75,8 +75,12 @@ private static final String READY = "ready";
     Path stderr = stateDirectory.resolve(STDERR_FILE);
     try {
       ProcessBuilder builder = new ProcessBuilder(command);
-builder.environment().put(LOG_VARIABLE, stateDirectory.resolve(LOG_FILE).toAbsolutePath().toString());
-Process process = builder.directory(new File("/"))
+      builder
+          .environment()
+          .put(LOG_VARIABLE, stateDirectory.resolve(LOG_FILE).toAbsolutePath().toString());
+      Process process =
+          builder
+              .directory(new File("/"))
               .redirectInput(new File("/dev/null"))
               .redirectError(stderr.toFile())
               .start();

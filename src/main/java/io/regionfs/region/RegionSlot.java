@@ -1,7 +1,9 @@
 package io.regionfs.region;
 
 import io.regionfs.data.Slot;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
@@ -16,6 +18,9 @@ import java.time.Instant;
  * after a processor's swap, never inside it.
  */
 final class RegionSlot {
+  /** About what the objects of a region take of the Java heap. */
+  private static final int REGION_HEAP_BYTES = 1000;
+
   private final int index;
   private final long address;
   private final long remoteAddress;
@@ -47,8 +52,17 @@ final class RegionSlot {
     return remoteKey;
   }
 
-  /** Gives a free slot to a region, which is empty and was changed now. */
+  /**
+   * Gives a free slot to a region, which is empty and was changed now.
+   *
+   * @throws FsException ENOSPC if the Java heap has no room for another region
+   */
   void occupy(InodeId inode, Instant now) {
+    HeapLimit heap = HeapLimit.ofProcess();
+    boolean wasFull = heap.isFull(); // otherwise the file was admitted a moment ago
+    if (!heap.admits(REGION_HEAP_BYTES) && wasFull) {
+      throw new FsException(Errno.ENOSPC, "at the file's home, " + heap.refusal());
+    }
     if (size() != 0 || isDirect()) {
       sizeWord.beginEpoch(0, false); // a former process could not vacate it
     }
