@@ -89,6 +89,7 @@ abstract class RemovedPagesContract {
   void aWriteAfterTheProgramHasEndedIsNotLost() {
     removePage();
     unmap();
+    assertThat(wordIn(atHome)).isZero();
     writeRemotely(7);
     assertThat(wordIn(atHome)).isEqualTo(7);
   }

@@ -130,6 +130,7 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setRecallWriteLease(1),
             HomeCallSender.to(1).setReturnWriteLease(WriteLeaseEnd.getDefaultInstance()),
             HomeCallSender.to(1).setRenumberCopy(1),
+            HomeCallSender.to(1).setReportLost(InodeList.getDefaultInstance()),
             HomeCallSender.to(1).setAdoptCopy(AdoptCopy.getDefaultInstance()),
             HomeCallSender.to(1).setReplaceLost(Ping.getDefaultInstance()));
     Set<HomeCall.CallCase> untried = EnumSet.allOf(HomeCall.CallCase.class);

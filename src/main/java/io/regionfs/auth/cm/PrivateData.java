@@ -3,6 +3,7 @@ package io.regionfs.auth.cm;
 import com.ibm.disni.verbs.RdmaCmEvent;
 import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaConnParam;
+import io.regionfs.auth.NobodyListensException;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
 
@@ -12,6 +13,9 @@ import java.io.IOException;
  */
 public final class PrivateData {
   private static final byte[] NOTHING = new byte[0];
+
+  /** As libdisni writes it in its messages. */
+  private static final String ECONNREFUSED = "(errno 111)";
 
   private PrivateData() {}
 
@@ -33,9 +37,20 @@ public final class PrivateData {
     boolean isOfReadOnlyHost();
   }
 
+  /**
+   * @throws NobodyListensException if the device knows that at once. Soft-iWARP does, because it
+   *     makes its TCP connection within this call; other devices report a rejection later
+   */
   public static void connect(RdmaCmId id, RdmaConnParam parameters, byte[] data)
       throws IOException {
-    send(parameters, data, id::connect);
+    try {
+      send(parameters, data, id::connect);
+    } catch (IOException e) {
+      if (String.valueOf(e.getMessage()).contains(ECONNREFUSED)) {
+        throw (IOException) new NobodyListensException().initCause(e);
+      }
+      throw e;
+    }
   }
 
   public static void accept(RdmaCmId id, RdmaConnParam parameters, byte[] data) throws IOException {
