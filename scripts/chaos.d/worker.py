@@ -2,7 +2,7 @@
 
 usage: worker.py KIND DIRECTORY HOST HOSTS SEED PAUSE
 
-PAUSE is the longest time between two calls, in seconds.
+HOSTS counts all that write the file, also programs that use the library. PAUSE is the longest time between two calls, in seconds.
 
 Writes a ledger to its standard output: 'begin TIME CALL' before each call, and after it 'end TIME OUTCOME', which is
   done ...           acknowledged, with what was read or written
@@ -24,6 +24,7 @@ import time
 
 PAGE = 4096
 BLOCKS = 32
+BLOCK_SPACING = 4 * PAGE
 MOST_NAMES = 100
 TICK_SECONDS = 3
 # Between the words that 'unheld' stores: those of all hosts are in one page.
@@ -113,10 +114,10 @@ def blocks():
             fd = file.open()
             if writes:
                 word = struct.pack("<IHH", versions[block], block, host)
-                written = os.pwrite(fd, word * (PAGE // len(word)), block * PAGE)
+                written = os.pwrite(fd, word * (PAGE // len(word)), block * BLOCK_SPACING)
                 end("done") if written == PAGE else end("unknown", "SHORT")
             else:
-                end("done", version_in(os.pread(fd, PAGE, block * PAGE), block))
+                end("done", version_in(os.pread(fd, PAGE, block * BLOCK_SPACING), block))
         except OSError as error:
             end("unknown", name_of(error))
             file.close()
@@ -176,7 +177,7 @@ def change(call, action):
 
 
 def counter():
-    """Counts in a file under a lock."""
+    """Counts in a file under a lock of fcntl, which is the kind that the library takes."""
     file = File(os.O_RDWR)
 
     def add(fd, wrote):
@@ -186,21 +187,21 @@ def counter():
 
     while True:
         begin("add")
-        if not add_under_lock(file, add):
+        if not add_under_lock(file, add, fcntl.lockf):
             file.close()
         yield
 
 
-def add_under_lock(file, add):
+def add_under_lock(file, add, lock):
     wrote = []
     try:
         fd = file.open()
-        fcntl.flock(fd, fcntl.LOCK_EX)
+        lock(fd, fcntl.LOCK_EX)
         try:
             os.fsync(fd)  # fails if the lock was lost since, also where the kernel itself reads and writes the file
             add(fd, wrote)
         finally:
-            fcntl.flock(fd, fcntl.LOCK_UN)
+            lock(fd, fcntl.LOCK_UN)
         end("done", *wrote)
         return True
     except OSError as error:
@@ -222,7 +223,7 @@ def mapped():
         begin("add")
         child = os.fork()
         if child == 0:
-            add_under_lock(File(os.O_RDWR), add)
+            add_under_lock(File(os.O_RDWR), add, fcntl.flock)
             os._exit(0)
         status = os.waitpid(child, 0)[1]
         if status != 0:
@@ -339,6 +340,35 @@ def remove_register(parent, name, _):
         return "none"
 
 
+def fill():
+    """Makes and removes files of a few pages, under a quota that is too small for those of all hosts."""
+    made, number = [], 0
+    while True:
+        if len(made) > random.randrange(6):
+            begin("remove", made[0])
+            try:
+                os.remove(os.path.join(directory, kind, made[0]))
+                end("done")
+                made.pop(0)
+            except FileNotFoundError as error:
+                end("refused", name_of(error))
+                made.pop(0)
+            except OSError as error:
+                end("unknown", name_of(error))
+        else:
+            number += 1
+            name, size = f"{host}-{number}", random.randint(1, 8) * PAGE
+            made.append(name)
+            begin("fill", name, size // PAGE)
+            try:
+                with open(os.path.join(directory, kind, name), "xb", buffering=0) as file:
+                    written = file.write(b"f" * size)
+                end("done") if written == size else end("unknown", "SHORT")
+            except OSError as error:
+                end("refused" if error.errno == errno.EDQUOT else "unknown", name_of(error))
+        yield
+
+
 def go_on():
     """Waits between two calls. Returns false if the program is to end."""
     return not select.select([0], [], [], random.uniform(0.1 * pause, pause))[0]
@@ -352,6 +382,7 @@ KINDS = {
     "counter": counter,
     "mapped": mapped,
     "unheld": unheld,
+    "fill": fill,
 }
 for _ in KINDS[kind]():
     if not go_on():

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Versions of blocks never go back: a read returns at least what any earlier one has returned and
@@ -31,7 +32,16 @@ final class BlockCheck implements Check {
   private record Known(long version, Call call) {}
 
   @Override
+  public List<String> findings(List<Call> calls) {
+    return compare(calls, null);
+  }
+
+  @Override
   public List<String> findings(List<Call> calls, byte[] left) {
+    return compare(calls, ByteBuffer.wrap(left).order(ByteOrder.LITTLE_ENDIAN));
+  }
+
+  private List<String> compare(List<Call> calls, @Nullable ByteBuffer blocks) {
     List<String> findings = new ArrayList<>();
     Map<Long, List<Call>> byBlock = new HashMap<>();
     for (Call call : calls) {
@@ -41,12 +51,14 @@ final class BlockCheck implements Check {
         byBlock.computeIfAbsent(call.argument(1), b -> new ArrayList<>()).add(call);
       }
     }
-    ByteBuffer blocks = ByteBuffer.wrap(left).order(ByteOrder.LITTLE_ENDIAN);
     byBlock.forEach(
         (block, its) -> {
           Known newest = goingBack(its, findings);
+          if (blocks == null) {
+            return;
+          }
           int at = Math.toIntExact(block * spacing);
-          long there = at + Integer.BYTES <= left.length ? blocks.getInt(at) : -1;
+          long there = at + Integer.BYTES <= blocks.limit() ? blocks.getInt(at) : -1;
           if (there < newest.version) {
             findings.add(
                 "block " + block + " has version " + there + " in the end, after " + newest.call);

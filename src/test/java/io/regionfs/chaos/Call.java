@@ -29,6 +29,13 @@ record Call(
     return outcome == Outcome.DONE;
   }
 
+  /** The same call, if its answer cannot be relied on. */
+  Call unknown() {
+    return outcome == Outcome.UNKNOWN
+        ? this
+        : new Call(host, start, end, request, Outcome.UNKNOWN, List.of());
+  }
+
   /** A number among the arguments. */
   long argument(int index) {
     return Long.parseLong(request.get(index));

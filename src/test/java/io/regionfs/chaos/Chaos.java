@@ -3,8 +3,8 @@ package io.regionfs.chaos;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeoutException;
 
 /** Programs work on a cluster that is injured and heals; then everything is checked. */
 public final class Chaos {
@@ -14,21 +14,18 @@ public final class Chaos {
   private final long seed;
   private final boolean faults;
   private final Commands commands;
-  private final List<Path> mounts = new ArrayList<>();
+  private final Cluster cluster;
   private final Plan plan;
   private final Processes processes;
-  private final Report report;
+  private final Report report = new Report(System.out);
 
   private Chaos(int hosts, int replicas, long seed, boolean faults, Commands commands)
       throws IOException, InterruptedException {
     this.seed = seed;
     this.faults = faults;
     this.commands = commands;
-    for (int host = 1; host <= hosts; host++) {
-      mounts.add(Path.of(commands.cluster("mount-dir", host).text()));
-    }
+    cluster = Cluster.of(commands, hosts, replicas);
     plan = new Plan(seed, hosts, replicas);
-    report = new Report(System.out);
     processes = new Processes(commands, hosts, replicas);
   }
 
@@ -41,12 +38,20 @@ public final class Chaos {
     double patience = Double.parseDouble(arguments[4]);
     boolean faults = arguments[5].equals("all");
     Commands commands = new Commands(Path.of(arguments[6]), Path.of(arguments[7]), patience);
-    boolean good = new Chaos(hosts, replicas, seed, faults, commands).run(time);
-    System.exit(good ? 0 : 1); // whatever threads still wait
+    Chaos chaos = new Chaos(hosts, replicas, seed, faults, commands);
+    try {
+      chaos.run(time);
+    } catch (TimeoutException e) {
+      chaos.report.late(String.valueOf(e.getMessage()));
+    } catch (IOException | RuntimeException e) {
+      chaos.report.finding("this program failed: " + e);
+      e.printStackTrace();
+    }
+    System.exit(chaos.report.summary()); // whatever threads still wait
   }
 
-  private boolean run(Duration time) throws IOException, InterruptedException {
-    Round round = new Round(1, mounts, commands, report);
+  private void run(Duration time) throws IOException, InterruptedException, TimeoutException {
+    Round round = new Round(1, cluster, report, seed, !faults);
     Injuries injuries = start(round);
     List<Processes.Holding> before = processes.holdingsAtWork();
     if (faults) {
@@ -55,16 +60,21 @@ public final class Chaos {
       round = continueInRounds(round, time);
     }
     round.end();
+    for (LibraryHost library : cluster.libraries()) {
+      if (!library.end()) {
+        report.late("a program that uses the library did not end");
+      }
+    }
     checkGrowth(before);
-    // Copies of a host that was away are made again in the background.
-    finallyDone(2, "check", mounts.get(1));
-    finallyDone(1, "meta", "status", "--verify", mounts.get(0));
-    return report.summary();
+    Audit audit = new Audit(cluster, processes, report);
+    audit.copies();
+    audit.quotas();
+    audit.replicas();
   }
 
-  private Injuries start(Round round) throws IOException, InterruptedException {
-    Crew crew = round.start(seed, !faults);
-    Injuries injuries = new Injuries(commands, mounts, plan, crew, processes, report);
+  private Injuries start(Round round) throws IOException, InterruptedException, TimeoutException {
+    round.start();
+    Injuries injuries = new Injuries(cluster, plan, round, processes, report);
     injuries.awaitStart();
     return injuries;
   }
@@ -76,7 +86,7 @@ public final class Chaos {
    * @return the round that is at work in the end
    */
   private Round continueInRounds(Round first, Duration time)
-      throws IOException, InterruptedException {
+      throws IOException, InterruptedException, TimeoutException {
     long end = System.nanoTime() + time.toNanos();
     Round round = first;
     for (int number = 2; ; number++) {
@@ -85,7 +95,7 @@ public final class Chaos {
       if (left <= ROUND.toMillis()) {
         return round;
       }
-      Round next = new Round(number, mounts, commands, report);
+      Round next = new Round(number, cluster, report, seed, true);
       start(next);
       int findings = report.findings();
       round.end();
@@ -106,18 +116,5 @@ public final class Chaos {
       growth = processes.growth(before);
     }
     growth.forEach(report::finding);
-  }
-
-  private void finallyDone(int host, Object... arguments) throws IOException, InterruptedException {
-    long end = System.nanoTime() + commands.patience(Duration.ofSeconds(30)).toNanos();
-    Commands.Result result = commands.regionfs(host, arguments);
-    while (!result.isDone() && System.nanoTime() - end < 0) {
-      Thread.sleep(500);
-      result = commands.regionfs(host, arguments);
-    }
-    if (!result.isDone()) {
-      processes.dumpThreads();
-    }
-    report.command(result);
   }
 }

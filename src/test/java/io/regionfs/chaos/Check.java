@@ -3,7 +3,6 @@ package io.regionfs.chaos;
 import java.util.List;
 
 /** Compares what programs of one kind were told with what is there in the end. */
-@FunctionalInterface
 interface Check {
   /**
    * @param calls of all hosts, by their start
@@ -11,4 +10,9 @@ interface Check {
    * @return what is wrong; each sentence names the calls that show it
    */
   List<String> findings(List<Call> calls, byte[] left);
+
+  /** What the calls alone show to be wrong, for a file that was lost. */
+  default List<String> findings(List<Call> calls) {
+    return List.of();
+  }
 }

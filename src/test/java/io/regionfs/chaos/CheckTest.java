@@ -2,9 +2,12 @@ package io.regionfs.chaos;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.OutputStream;
+import java.io.PrintStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -134,8 +137,85 @@ class CheckTest {
     assertThat(check.findings(List.of(made, perhaps), bytes(""))).hasSize(1);
     assertThat(check.findings(List.of(made, moved, removed), bytes(""))).isEmpty();
     assertThat(check.findings(List.of(made, moved, removed), bytes("moved-own-1-1"))).hasSize(1);
-    assertThat(check.findings(List.of(call(1, 0, "remove own-1-1", "REFUSED ENOENT")), bytes("")))
+    assertThat(
+            check.findings(
+                List.of(made, call(1, 10, "remove own-1-1", "REFUSED ENOENT")), bytes("")))
         .hasSize(1);
+  }
+
+  @Test
+  void aPowerLossExcusesOnlyNamesThatItsHostHadNotSent() {
+    PowerLoss loss = new PowerLoss(1, 100, 200, 210);
+    Check check = new NameCheck();
+    Call synced = call(1, 0, "make own-1-1", "DONE");
+    Call unsent = call(1, 150, "rename own-1-1 moved-own-1-1", "DONE");
+    Call missed = call(1, 300, "remove moved-own-1-1", "REFUSED ENOENT");
+    List<Call> calls = loss.ofNames(List.of(synced, unsent, missed));
+    assertThat(check.findings(calls, bytes("own-1-1\n"))).isEmpty();
+    assertThat(check.findings(calls, bytes(""))).hasSize(1);
+    for (Call kept :
+        List.of(
+            synced, call(2, 150, "make own-2-1", "DONE"), call(1, 300, "make own-1-2", "DONE"))) {
+      assertThat(check.findings(loss.ofNames(List.of(kept)), bytes(""))).hasSize(1);
+    }
+  }
+
+  @Test
+  void aChangeThatAnotherHostHasSeenSurvivesAPowerLoss() {
+    PowerLoss loss = new PowerLoss(1, 100, 200, 210);
+    Call set = call(1, 150, "set a 1.1", "DONE set");
+    Call ownLook = call(1, 160, "get a 1.2", "DONE 1.1");
+    Call otherLook = call(2, 160, "get a 2.1", "DONE 1.1");
+    Check check = new RegisterCheck();
+    assertThat(check.findings(loss.ofNames(List.of(set, ownLook)), bytes(""))).isEmpty();
+    assertThat(check.findings(loss.ofNames(List.of(set, otherLook)), bytes(""))).hasSize(1);
+  }
+
+  @Test
+  void aLostFileGivesNoOtherBytesAndTakesNoWrites() {
+    PowerLoss loss = new PowerLoss(1, 100, 200, 210);
+    Call written = call(1, 0, "write 0 1", "DONE");
+    Call failed = call(2, 300, "read 0", "UNKNOWN EIO");
+    Call zeros = call(2, 300, "read 0", "DONE 0");
+    Check check = new BlockCheck(4096);
+    assertThat(check.findings(loss.ofLostFile(List.of(written, failed)))).isEmpty();
+    assertThat(check.findings(loss.ofLostFile(List.of(written, zeros)))).hasSize(1);
+    assertThat(loss.acknowledgedInVain(List.of(call(2, 205, "write 1 1", "DONE")))).isEmpty();
+    assertThat(loss.acknowledgedInVain(List.of(call(1, 300, "write 0 2", "DONE")))).isEmpty();
+    assertThat(loss.acknowledgedInVain(List.of(call(2, 300, "write 1 1", "DONE")))).hasSize(1);
+  }
+
+  @Test
+  void noMoreIsAcknowledgedThanAQuotaAllows() {
+    Call first = call(1, 0, "fill 1-1 30", "DONE");
+    Call removal = call(1, 10, "remove 1-1", "UNKNOWN EIO");
+    Call second = call(2, 20, "fill 2-1 3", "DONE");
+    Check check = new QuotaCheck();
+    assertThat(check.findings(List.of(first, removal, second), bytes("2-1 12288\n"))).isEmpty();
+    assertThat(check.findings(List.of(first, removal, second), bytes("2-1 0\n"))).hasSize(1);
+    assertThat(check.findings(List.of(first, second))).hasSize(1);
+  }
+
+  @Test
+  void everyPlanOpensWithEveryKindOfFault() {
+    for (long seed = 0; seed < 20; seed++) {
+      Plan plan = new Plan(seed, 3, 3);
+      List<Fault> faults = new ArrayList<>();
+      while (plan.isOpening()) {
+        faults.addAll(plan.next());
+      }
+      assertThat(faults).extracting(Fault::kind).contains(Fault.Kind.values());
+    }
+  }
+
+  @Test
+  void theExitCodeTellsLateFromWrong() {
+    Report report = new Report(new PrintStream(OutputStream.nullOutputStream()));
+    assertThat(report.summary()).isZero();
+    report.late("no answer");
+    assertThat(report.summary()).isEqualTo(3);
+    report.finding("lost");
+    assertThat(report.summary()).isEqualTo(1);
   }
 
   @Test

@@ -9,9 +9,15 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 
 /** Runs commands, each with a deadline. Their output is kept in files of the working directory. */
 final class Commands {
+  /** How commands say that they have waited in vain. */
+  private static final Pattern TIME_OUT =
+      Pattern.compile(
+          "timed out|no metadata service answers|(did|does) not (answer|end)|has no leader");
+
   private final Path scripts;
   private final Path work;
   private final double patience;
@@ -33,6 +39,11 @@ final class Commands {
   record Result(String command, int exit, Path out, Path errors) {
     boolean isDone() {
       return exit == 0;
+    }
+
+    /** Whether it has failed only because something took too long. */
+    boolean isLate() throws IOException {
+      return exit < 0 || TIME_OUT.matcher(failure()).find();
     }
 
     String text() throws IOException {

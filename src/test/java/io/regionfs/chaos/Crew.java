@@ -6,9 +6,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.stream.Stream;
+import java.util.concurrent.TimeoutException;
 
-/** All programs, of each kind one on each host and in each directory. */
+/** The programs of a round: for each job one on each host, and one on each library host. */
 final class Crew {
   /** After everything has healed. */
   static final Duration ANSWER = Duration.ofSeconds(10);
@@ -16,37 +16,67 @@ final class Crew {
   /** Between two calls of a program. */
   private static final double MOST_SECONDS = 0.25;
 
+  private final Cluster cluster;
   private final Commands commands;
-  private final int round;
+  private final String round;
+  private final long seed;
+  private final double pauseSeconds;
   private final List<Program> programs = new ArrayList<>();
-
-  Crew(Commands commands, int round) {
-    this.commands = commands;
-    this.round = round;
-  }
+  private int started;
 
   /**
-   * @param busy whether the program makes the next call at once
+   * @param round the name of the directory that the programs work in
+   * @param busy whether the programs make the next call at once
    */
-  void start(Work work, Path directory, int host, int hosts, long seed, boolean busy)
-      throws IOException {
-    String name = directory.getFileName().toString();
-    List<String> command =
-        List.of(
-            // On real hosts, a node need not wait for a processor until all programs have had it.
-            "nice",
-            "-n5",
-            "python3",
-            "-IS", // without the packages of the machine it starts several times as fast
-            commands.script("chaos.d/worker.py").toString(),
-            work.word(),
-            directory.toString(),
-            Integer.toString(host),
-            Integer.toString(hosts),
-            Long.toString(seed),
-            Double.toString(busy ? 0 : MOST_SECONDS));
-    Path ledger = commands.file("%s-%s-%d.%d.ledger".formatted(work.word(), name, host, round));
-    programs.add(new Program(work, name, host, command, ledger));
+  Crew(Cluster cluster, String round, long seed, boolean busy) {
+    this.cluster = cluster;
+    this.commands = cluster.commands();
+    this.round = round;
+    this.seed = seed;
+    this.pauseSeconds = busy ? 0 : MOST_SECONDS;
+  }
+
+  /** The library hosts have the numbers after those of the hosts. */
+  void start(Job job) throws IOException, InterruptedException, TimeoutException {
+    List<LibraryHost> libraries = job.work().isOfLibrary() ? cluster.libraries() : List.of();
+    int writers = cluster.hosts() + libraries.size();
+    started++;
+    for (int host = 1; host <= cluster.hosts() && job.work().isOfMounts(); host++) {
+      Path ledger = ledger(job, host);
+      Path errors = ledger.resolveSibling(ledger.getFileName() + ".err");
+      Worker worker = Worker.process(command(job, host, writers), errors);
+      programs.add(new Program(job, host, worker, ledger));
+    }
+    int host = cluster.hosts();
+    for (LibraryHost library : libraries) {
+      host++;
+      String order =
+          "%s %s %s %d %d %d %s"
+              .formatted(job.place(), job.work(), round, host, writers, seed, pauseSeconds);
+      programs.add(new Program(job, host, library.start(order), ledger(job, host)));
+    }
+  }
+
+  private List<String> command(Job job, int host, int writers) {
+    return List.of(
+        // On real hosts, a node need not wait for a processor until all programs have had it.
+        "nice",
+        "-n5",
+        "python3",
+        "-IS", // without the packages of the machine it starts several times as fast
+        commands.script("chaos.d/worker.py").toString(),
+        job.work().word(),
+        cluster.mount(host).resolve(round).resolve(job.place().word()).toString(),
+        Integer.toString(host),
+        Integer.toString(writers),
+        Long.toString(seed),
+        Double.toString(pauseSeconds));
+  }
+
+  private Path ledger(Job job, int host) {
+    return commands.file(
+        "%s-%s-%d.%s.%d.ledger"
+            .formatted(job.work().word(), job.place().word(), host, round, started));
   }
 
   /**
@@ -67,15 +97,17 @@ final class Crew {
   }
 
   /**
-   * Ends all programs.
+   * Ends the programs of these jobs.
    *
+   * @param usual how long that may take, on a machine that is not slow
    * @return those that had to be killed
    */
-  List<Program> end() throws InterruptedException {
-    programs.forEach(Program::askToEnd);
-    long end = System.nanoTime() + commands.patience(ANSWER).toNanos();
+  List<Program> end(List<Job> jobs, Duration usual) throws InterruptedException {
+    List<Program> ending = programs.stream().filter(p -> jobs.contains(p.job())).toList();
+    ending.forEach(Program::askToEnd);
+    long end = System.nanoTime() + commands.patience(usual).toNanos();
     List<Program> hanging = new ArrayList<>();
-    for (Program program : programs) {
+    for (Program program : ending) {
       long left = Math.max(0, end - System.nanoTime());
       if (!program.hasEnded(Duration.ofNanos(left))) {
         hanging.add(program);
@@ -85,19 +117,22 @@ final class Crew {
     return hanging;
   }
 
-  /** What all programs of a kind in a directory have done, by the start of the calls. */
-  List<Call> calls(Work work, String directory) {
-    return calls()
-        .filter(entry -> entry.program.work() == work)
-        .filter(entry -> entry.program.directory().equals(directory))
-        .map(Entry::call)
-        .sorted(Comparator.comparingLong(Call::start))
-        .toList();
+  /** Whether no call of a job can still be in progress. */
+  boolean hasEnded(Job job) {
+    return calls(job).stream().noneMatch(call -> call.end() == Long.MAX_VALUE);
   }
 
-  private record Entry(Program program, Call call) {}
+  /** Drops the programs of a job, which have ended. */
+  void forget(Job job) {
+    programs.removeIf(program -> program.job().equals(job));
+  }
 
-  private Stream<Entry> calls() {
-    return programs.stream().flatMap(p -> p.calls().stream().map(call -> new Entry(p, call)));
+  /** What all programs of a job have done, by the start of the calls. */
+  List<Call> calls(Job job) {
+    return programs.stream()
+        .filter(program -> program.job().equals(job))
+        .flatMap(program -> program.calls().stream())
+        .sorted(Comparator.comparingLong(Call::start))
+        .toList();
   }
 }

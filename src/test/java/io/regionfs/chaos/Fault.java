@@ -12,6 +12,8 @@ import java.time.Duration;
 record Fault(Kind kind, String target, Duration lasts) {
   enum Kind {
     KILL("killed"),
+    /** The host falls silent, and comes back without its memory and its journal. */
+    POWER_OFF("without power"),
     PAUSE("paused"),
     CUT("cut off"),
     /** The network lets little through. */

@@ -1,7 +1,6 @@
 package io.regionfs.chaos;
 
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,32 +8,29 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Collectors;
 
 /** Carries out the plan: hurts the cluster, heals it, and waits until it answers everybody. */
 final class Injuries {
   /** All programs start at the same time. */
   private static final Duration START = Duration.ofSeconds(30);
 
-  private final Commands commands;
-  private final List<Path> mounts;
+  /** A run of this length meets every kind of fault, also if a slow machine needs longer. */
+  private static final Duration OPENING = Duration.ofMinutes(2);
+
+  private final Cluster cluster;
   private final Plan plan;
-  private final Crew crew;
+  private final Round round;
   private final Processes processes;
   private final Report report;
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private boolean well;
 
-  Injuries(
-      Commands commands,
-      List<Path> mounts,
-      Plan plan,
-      Crew crew,
-      Processes processes,
-      Report report) {
-    this.commands = commands;
-    this.mounts = mounts;
+  Injuries(Cluster cluster, Plan plan, Round round, Processes processes, Report report) {
+    this.cluster = cluster;
     this.plan = plan;
-    this.crew = crew;
+    this.round = round;
     this.processes = processes;
     this.report = report;
   }
@@ -44,12 +40,33 @@ final class Injuries {
   }
 
   /** Ends early when the cluster does not come back. */
-  void during(Duration time) throws IOException, InterruptedException {
+  void during(Duration time) throws IOException, InterruptedException, TimeoutException {
     long end = System.nanoTime() + time.toNanos();
-    while (well && System.nanoTime() - end < 0) {
+    boolean whole = time.compareTo(OPENING) >= 0;
+    while (well && (System.nanoTime() - end < 0 || (whole && plan.isOpening()))) {
       Thread.sleep(plan.pause().toMillis());
-      well = isWell(inflict(plan.next()), Crew.ANSWER);
+      List<Fault> faults = plan.next();
+      well =
+          faults.get(0).kind() == Fault.Kind.POWER_OFF
+              ? losePower(faults.get(0))
+              : isWell(inflict(faults), Crew.ANSWER);
     }
+  }
+
+  /** Earlier faults may have cost copies. A file outlives its home only when it has them again. */
+  private boolean losePower(Fault fault)
+      throws IOException, InterruptedException, TimeoutException {
+    if (!new Audit(cluster, processes, report).copies()) {
+      return false;
+    }
+    int host = Integer.parseInt(fault.target());
+    List<Job> lost = round.dependingOn(host);
+    Injury injury = new Injury(fault, cluster, report);
+    long begin = System.nanoTime();
+    String text = injury.call();
+    round.recover(new PowerLoss(host, round.lastSync(host, begin), begin, injury.struck()), lost);
+    String files = lost.stream().map(Job::toString).collect(Collectors.joining(", "));
+    return isWell(text + ", which takes " + files, START);
   }
 
   /**
@@ -58,7 +75,7 @@ final class Injuries {
   private String inflict(List<Fault> faults) throws InterruptedException {
     List<Future<String>> injuries = new ArrayList<>();
     for (Fault fault : faults) {
-      injuries.add(threads.submit(new Injury(fault, mounts, commands, report)));
+      injuries.add(threads.submit(new Injury(fault, cluster, report)));
     }
     List<String> texts = new ArrayList<>();
     for (Future<String> injury : injuries) {
@@ -73,7 +90,7 @@ final class Injuries {
 
   private boolean isWell(String after, Duration usual) throws IOException, InterruptedException {
     long healed = System.nanoTime();
-    List<Program> silent = crew.awaitAnswers(usual);
+    List<Program> silent = round.crew().awaitAnswers(usual);
     report.fault(after, Duration.ofNanos(System.nanoTime() - healed), silent);
     if (!silent.isEmpty()) {
       processes.dumpThreads();

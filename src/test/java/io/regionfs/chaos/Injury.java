@@ -15,13 +15,12 @@ final class Injury implements Callable<String> {
   private final Commands commands;
   private final Report report;
 
-  /**
-   * @param mounts of all hosts
-   */
-  Injury(Fault fault, List<Path> mounts, Commands commands, Report report) {
+  private long struck;
+
+  Injury(Fault fault, Cluster cluster, Report report) {
     this.fault = fault;
-    this.mounts = mounts;
-    this.commands = commands;
+    this.mounts = cluster.mounts();
+    this.commands = cluster.commands();
     this.report = report;
   }
 
@@ -32,6 +31,7 @@ final class Injury implements Callable<String> {
   public String call() throws IOException, InterruptedException {
     long began = System.nanoTime();
     String target = begin();
+    struck = System.nanoTime();
     if (target.isEmpty()) {
       return "no replica killed, as none was found to lead";
     }
@@ -44,6 +44,11 @@ final class Injury implements Callable<String> {
     return "%s%s %s for %.1f s".formatted(host, target, fault.kind().text(), seconds);
   }
 
+  /** The time from which the fault was in full effect. */
+  long struck() {
+    return struck;
+  }
+
   /**
    * @return the host that it is about
    */
@@ -51,6 +56,7 @@ final class Injury implements Callable<String> {
     String target = fault.target();
     switch (fault.kind()) {
       case KILL -> well(commands.cluster("kill", target));
+      case POWER_OFF -> well(commands.cluster("power-off", target));
       case PAUSE -> well(commands.cluster("pause", target));
       case CUT -> well(commands.cluster("cut", target));
       case SLOW -> well(commands.cluster("slow", target));
@@ -75,7 +81,7 @@ final class Injury implements Callable<String> {
 
   private void end(String target) throws IOException, InterruptedException {
     switch (fault.kind()) {
-      case KILL, KILL_LEADER -> start(target);
+      case KILL, POWER_OFF, KILL_LEADER -> start(target);
       case PAUSE -> well(commands.cluster("resume", target));
       case CUT, SLOW, FULL_DISK -> well(commands.cluster("heal", target));
       case FULL_MEMORY -> well(commands.run(MINUTE, "rm", "-f", filler()));
@@ -97,9 +103,7 @@ final class Injury implements Callable<String> {
   }
 
   private Commands.Result well(Commands.Result result) throws IOException {
-    if (!result.isDone()) {
-      report.finding(result.failure());
-    }
+    report.unlessDone(result);
     return result;
   }
 
@@ -115,7 +119,7 @@ final class Injury implements Callable<String> {
   /** As a host may be away or have files open. But it ends. */
   private void mayFail(Commands.Result result) throws IOException {
     if (result.exit() < 0) {
-      report.finding(result.failure());
+      report.late(result.failure());
     }
   }
 }

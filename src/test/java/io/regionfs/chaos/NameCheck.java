@@ -13,26 +13,25 @@ import java.util.Set;
  * it last put them.
  */
 final class NameCheck implements Check {
+  private static final String NOWHERE = "";
+
   @Override
   public List<String> findings(List<Call> calls, byte[] left) {
     Set<String> there =
         new HashSet<>(List.of(new String(left, StandardCharsets.UTF_8).split("\n")));
     List<String> findings = new ArrayList<>();
     Map<String, List<Call>> claims = new HashMap<>();
-    Map<String, Call> lastOfOwn = new HashMap<>();
+    Map<String, List<Call>> own = new HashMap<>();
     for (Call call : calls) {
       String name = call.request().get(1);
       if (call.is("claim")) {
         claims.computeIfAbsent(name, n -> new ArrayList<>()).add(call);
       } else {
-        lastOfOwn.put(name.replace("moved-", ""), call);
-        if (call.outcome() == Call.Outcome.REFUSED) {
-          findings.add("nobody else uses this name: " + call);
-        }
+        own.computeIfAbsent(name.replace("moved-", ""), n -> new ArrayList<>()).add(call);
       }
     }
     claims.forEach((name, its) -> checkClaim(its, there.contains(name), findings));
-    lastOfOwn.forEach((name, last) -> checkOwn(name, last, there, findings));
+    own.forEach((name, its) -> checkOwn(name, its, there, findings));
     return findings;
   }
 
@@ -48,19 +47,37 @@ final class NameCheck implements Check {
     }
   }
 
-  private static void checkOwn(String name, Call last, Set<String> there, List<String> findings) {
+  /** Follows the places where a file can be after each of its calls. */
+  private static void checkOwn(
+      String name, List<Call> calls, Set<String> there, List<String> findings) {
+    Set<String> places = Set.of(NOWHERE);
+    for (Call call : calls) {
+      String from = call.is("make") ? NOWHERE : call.request().get(1);
+      String to = call.is("remove") ? NOWHERE : call.request().get(call.request().size() - 1);
+      Set<String> next = new HashSet<>(call.isDone() ? Set.of() : places);
+      if (call.outcome() == Call.Outcome.REFUSED) {
+        next.remove(from);
+      } else if (places.contains(from)) {
+        next.add(to);
+      }
+      if (next.isEmpty()) {
+        findings.add("nobody else uses this name: " + call);
+        return;
+      }
+      places = next;
+    }
     boolean atFirst = there.contains(name);
     boolean moved = there.contains("moved-" + name);
-    boolean right =
-        switch (last.outcome()) {
-          case DONE -> last.is("make") ? atFirst && !moved : !atFirst && moved == last.is("rename");
-          case UNKNOWN -> last.is("rename") ? atFirst != moved : !(atFirst && moved);
-          case REFUSED -> true;
-        };
-    if (!right) {
+    if ((atFirst && moved)
+        || !places.contains(atFirst ? name : moved ? "moved-" + name : NOWHERE)) {
       findings.add(
           "%s is%s there, and moved-%s is%s, after %s"
-              .formatted(name, atFirst ? "" : " not", name, moved ? "" : " not", last));
+              .formatted(
+                  name,
+                  atFirst ? "" : " not",
+                  name,
+                  moved ? "" : " not",
+                  calls.get(calls.size() - 1)));
     }
   }
 }

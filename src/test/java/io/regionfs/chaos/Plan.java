@@ -1,35 +1,102 @@
 package io.regionfs.chaos;
 
+import io.regionfs.chaos.Fault.Kind;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
 import java.util.List;
 import java.util.Random;
 
-/** What fails when: the same for the same seed and size of the cluster. */
+/**
+ * What fails when: the same for the same seed and size of the cluster. It begins with an opening
+ * that has every kind of fault, and goes on at random.
+ */
 final class Plan {
   /** Longer than a node's lease of 10 s, after which others take over from it. */
   private static final int LONGEST_MILLIS = 14_000;
 
   private static final int SHORTEST_MILLIS = 500;
 
+  /** One step in so many is a loss of power. */
+  private static final int STEPS_PER_POWER_LOSS = 12;
+
+  /** A kind that is listed twice happens twice as often. */
+  private static final List<Kind> OF_NODES =
+      List.of(
+          Kind.KILL,
+          Kind.KILL,
+          Kind.KILL,
+          Kind.PAUSE,
+          Kind.PAUSE,
+          Kind.CUT,
+          Kind.SLOW,
+          Kind.FULL_MEMORY,
+          Kind.MOVE,
+          Kind.DRAIN);
+
+  private static final List<Kind> OF_REPLICAS =
+      List.of(
+          Kind.KILL,
+          Kind.PAUSE,
+          Kind.CUT,
+          Kind.SLOW,
+          Kind.FULL_DISK,
+          Kind.TRANSFER,
+          Kind.KILL_LEADER,
+          Kind.KILL_LEADER);
+
   private final Random random;
   private final int hosts;
   private final int replicas;
+  private final Deque<List<Fault>> opening = new ArrayDeque<>();
 
   Plan(long seed, int hosts, int replicas) {
     random = new Random(seed);
     this.hosts = hosts;
     this.replicas = replicas;
+    // First, while every host is the home of files of each place.
+    opening.add(List.of(ofNode(Kind.POWER_OFF, anyHost())));
+    List<Kind> ofNodes = shuffled(OF_NODES);
+    List<Kind> ofReplicas = shuffled(OF_REPLICAS);
+    for (int step = 0; step < Math.max(ofNodes.size(), ofReplicas.size()); step++) {
+      opening.add(
+          List.of(
+              ofNode(ofNodes.get(step % ofNodes.size()), anyHost()),
+              ofReplica(ofReplicas.get(step % ofReplicas.size()))));
+    }
   }
 
-  /** One fault, or two at the same time: of two nodes, or of a node and a replica. */
+  private List<Kind> shuffled(List<Kind> kinds) {
+    List<Kind> each = new ArrayList<>(kinds.stream().distinct().toList());
+    Collections.shuffle(each, random);
+    return each;
+  }
+
+  /** Whether a kind of fault has not happened yet. */
+  boolean isOpening() {
+    return !opening.isEmpty();
+  }
+
+  /**
+   * One fault, or two at the same time: of two nodes, or of a node and a replica. A loss of power
+   * comes alone, so that it is known which files it takes.
+   */
   List<Fault> next() {
-    int host = 1 + random.nextInt(hosts);
+    if (isOpening()) {
+      return opening.remove();
+    }
+    int host = anyHost();
+    if (random.nextInt(STEPS_PER_POWER_LOSS) == 0) {
+      return List.of(ofNode(Kind.POWER_OFF, host));
+    }
     int other = 1 + (host + random.nextInt(hosts - 1)) % hosts;
-    Fault first = ofNode(host);
+    Fault first = ofNode(any(OF_NODES), host);
     return switch (random.nextInt(6)) {
-      case 0 -> List.of(first, ofNode(other));
-      case 1 -> List.of(first, ofMetadata());
-      case 2 -> List.of(ofMetadata());
+      case 0 -> List.of(first, ofNode(any(OF_NODES), other));
+      case 1 -> List.of(first, ofReplica(any(OF_REPLICAS)));
+      case 2 -> List.of(ofReplica(any(OF_REPLICAS)));
       default -> List.of(first);
     };
   }
@@ -39,29 +106,23 @@ final class Plan {
     return Duration.ofMillis(500 + random.nextInt(2000));
   }
 
-  private Fault ofNode(int host) {
-    String target = Integer.toString(host);
-    return switch (random.nextInt(10)) {
-      case 0, 1, 2 -> new Fault(Fault.Kind.KILL, target, duration());
-      case 3, 4 -> new Fault(Fault.Kind.PAUSE, target, duration());
-      case 5 -> new Fault(Fault.Kind.CUT, target, duration());
-      case 6 -> new Fault(Fault.Kind.SLOW, target, duration());
-      case 7 -> new Fault(Fault.Kind.FULL_MEMORY, target, duration());
-      case 8 -> new Fault(Fault.Kind.MOVE, target, Duration.ZERO);
-      default -> new Fault(Fault.Kind.DRAIN, target, duration());
-    };
+  private int anyHost() {
+    return 1 + random.nextInt(hosts);
   }
 
-  private Fault ofMetadata() {
-    String target = "meta" + (1 + random.nextInt(replicas));
-    return switch (random.nextInt(8)) {
-      case 0 -> new Fault(Fault.Kind.KILL, target, duration());
-      case 1 -> new Fault(Fault.Kind.PAUSE, target, duration());
-      case 2 -> new Fault(Fault.Kind.CUT, target, duration());
-      case 3 -> new Fault(Fault.Kind.SLOW, target, duration());
-      case 4 -> new Fault(Fault.Kind.FULL_DISK, target, duration());
-      case 5 -> new Fault(Fault.Kind.TRANSFER, "", Duration.ZERO);
-      default -> new Fault(Fault.Kind.KILL_LEADER, "", duration());
+  private Kind any(List<Kind> kinds) {
+    return kinds.get(random.nextInt(kinds.size()));
+  }
+
+  private Fault ofNode(Kind kind, int host) {
+    return new Fault(kind, Integer.toString(host), kind == Kind.MOVE ? Duration.ZERO : duration());
+  }
+
+  private Fault ofReplica(Kind kind) {
+    return switch (kind) {
+      case TRANSFER -> new Fault(kind, "", Duration.ZERO);
+      case KILL_LEADER -> new Fault(kind, "", duration());
+      default -> new Fault(kind, "meta" + (1 + random.nextInt(replicas)), duration());
     };
   }
 

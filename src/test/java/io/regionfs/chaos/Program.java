@@ -2,6 +2,7 @@ package io.regionfs.chaos;
 
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
 import java.io.Writer;
 import java.nio.charset.StandardCharsets;
@@ -11,14 +12,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.TimeUnit;
 
 /** A program that works on one host, and its ledger. */
 final class Program {
-  private final Work work;
-  private final String directory;
+  private final Job job;
   private final int host;
-  private final Process process;
+  private final Worker worker;
   private final Thread reader;
 
   /** Guarded by this, as what follows. */
@@ -31,26 +30,20 @@ final class Program {
   private long answered;
 
   /**
-   * @param directory its name in the mount
-   * @param command what starts the program
    * @param ledger a new file that gets all that the program says
    */
-  Program(Work work, String directory, int host, List<String> command, Path ledger)
-      throws IOException {
-    this.work = work;
-    this.directory = directory;
+  Program(Job job, int host, Worker worker, Path ledger) {
+    this.job = job;
     this.host = host;
-    process =
-        new ProcessBuilder(command)
-            .redirectError(ledger.resolveSibling(ledger.getFileName() + ".err").toFile())
-            .start();
+    this.worker = worker;
     reader = new Thread(() -> read(ledger), "ledger of " + this);
     reader.setDaemon(true);
     reader.start();
   }
 
   private void read(Path ledger) {
-    try (BufferedReader lines = process.inputReader(StandardCharsets.UTF_8);
+    try (BufferedReader lines =
+            new BufferedReader(new InputStreamReader(worker.ledger(), StandardCharsets.UTF_8));
         Writer copy = Files.newBufferedWriter(ledger)) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
         copy.write(line + "\n");
@@ -71,8 +64,9 @@ final class Program {
         call(begun, Long.parseLong(words[1]), outcome, List.of(words).subList(3, words.length));
     calls.add(call);
     begun = List.of();
-    // A name that somebody else has is an answer.
-    if (call.isDone() || call.answer().contains("EEXIST")) {
+    // A name that somebody else has is an answer, and so is a quota that is used up.
+    boolean full = job.work() == Work.FILL && call.answer().contains("EDQUOT");
+    if (call.isDone() || call.answer().contains("EEXIST") || full) {
       answered = call.start();
     }
   }
@@ -82,16 +76,8 @@ final class Program {
         host, Long.parseLong(words.get(1)), end, words.subList(2, words.size()), outcome, answer);
   }
 
-  Work work() {
-    return work;
-  }
-
-  String directory() {
-    return directory;
-  }
-
-  int host() {
-    return host;
+  Job job() {
+    return job;
   }
 
   /** Whether a call that began after that time was answered. */
@@ -116,36 +102,33 @@ final class Program {
       return "waits for '%s' since %.1f s"
           .formatted(String.join(" ", now.request()), since.toMillis() / 1000.0);
     }
-    if (!process.isAlive()) {
-      return "has ended with " + process.exitValue();
+    if (!reader.isAlive()) {
+      return "has ended";
     }
     return calls.isEmpty() ? "has done nothing" : "got " + calls.get(calls.size() - 1);
   }
 
   void askToEnd() {
-    try {
-      process.getOutputStream().close();
-    } catch (IOException e) {
-      process.destroy(); // it has ended, or does now
-    }
+    worker.askToEnd();
   }
 
   /** Whether it has ended, and its whole ledger is read. */
   boolean hasEnded(Duration wait) throws InterruptedException {
-    if (!process.waitFor(wait.toMillis(), TimeUnit.MILLISECONDS)) {
-      return false;
-    }
-    reader.join(1000);
-    return true;
+    reader.join(Math.max(1, wait.toMillis()));
+    return !reader.isAlive();
+  }
+
+  /** To be asked while it should be at work. */
+  boolean hasCrashed() {
+    return !reader.isAlive();
   }
 
   void kill() {
-    process.descendants().forEach(ProcessHandle::destroyForcibly);
-    process.destroyForcibly();
+    worker.kill();
   }
 
   @Override
   public String toString() {
-    return work.word() + " in " + directory + " on host " + host;
+    return job + " on host " + host;
   }
 }

@@ -3,7 +3,6 @@ package io.regionfs.chaos;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,12 +16,19 @@ final class Report {
   /** Of one kind in one directory; one fault often shows in many. */
   private static final int MOST_FINDINGS = 10;
 
+  /** Exit code: something is wrong or lost. */
+  static final int WRONG = 1;
+
+  /** Exit code: nothing is wrong or lost, but something took too long. */
+  static final int LATE = 3;
+
   private final PrintStream out;
   private final long began = System.nanoTime();
   private final Map<String, Integer> faults = new TreeMap<>();
   private final Map<String, Tally> tallies = new LinkedHashMap<>();
-  private final List<String> checks = new ArrayList<>();
+  private final Map<String, String> checks = new LinkedHashMap<>();
   private int findings;
+  private int late;
   private Duration longest = Duration.ZERO;
 
   /** Calls of one kind in one directory. */
@@ -49,6 +55,11 @@ final class Report {
     line("FAULT: " + text);
   }
 
+  synchronized void late(String text) {
+    late++;
+    line("LATE: " + text);
+  }
+
   synchronized void count(Fault fault) {
     String host = fault.isOfMetadata() ? "metadata replica " : "host ";
     faults.merge(host + fault.kind().text(), 1, Integer::sum);
@@ -64,44 +75,51 @@ final class Report {
     if (!faults.isEmpty()) {
       longest = took.compareTo(longest) > 0 ? took : longest;
     }
-    silent.forEach(p -> finding("no answer for " + p + ": it " + p.doing()));
+    for (Program program : silent) {
+      if (program.hasCrashed()) {
+        finding(program + " has crashed: see its errors (--keep)");
+      } else {
+        late("no answer for " + program + ": it " + program.doing());
+      }
+    }
   }
 
-  void checked(Work work, String directory, List<Call> calls, List<String> found) {
+  void checked(Job job, List<Call> calls, List<String> found) {
     long done = calls.stream().filter(Call::isDone).count();
     long failed = calls.stream().filter(c -> c.outcome() == Call.Outcome.UNKNOWN).count();
     tallies.merge(
-        directory + ": %d " + work.text(), new Tally(done, failed, found.size()), Tally::plus);
-    found.stream()
-        .limit(MOST_FINDINGS)
-        .forEach(f -> finding(directory + "/" + work.word() + ": " + f));
+        job.place().word() + ": %d " + job.work().text(),
+        new Tally(done, failed, found.size()),
+        Tally::plus);
+    found.stream().limit(MOST_FINDINGS).forEach(f -> finding(job + ": " + f));
     findings += Math.max(0, found.size() - MOST_FINDINGS);
   }
 
   synchronized int findings() {
-    return findings;
+    return findings + late;
   }
 
   void unlessDone(Commands.Result result) throws IOException {
-    if (!result.isDone()) {
-      finding(result.failure());
-    }
-  }
-
-  /** A check that a command has made. */
-  void command(Commands.Result result) throws IOException {
     if (result.isDone()) {
-      String text = result.text();
-      checks.add(text.substring(text.lastIndexOf('\n') + 1).replaceAll(" +", " "));
+      return;
+    }
+    if (result.isLate()) {
+      late(result.failure());
     } else {
       finding(result.failure());
     }
   }
 
+  /** A check that a command has made. The summary has the last line of its latest run. */
+  void passed(String check, Commands.Result result) throws IOException {
+    String text = result.text();
+    checks.put(check, text.substring(text.lastIndexOf('\n') + 1).replaceAll(" +", " "));
+  }
+
   /**
-   * @return whether all is well
+   * @return the exit code
    */
-  boolean summary() {
+  synchronized int summary() {
     out.println();
     faults.forEach((text, times) -> out.printf("%4d × %s%n", times, text));
     tallies.forEach(
@@ -109,12 +127,14 @@ final class Report {
           out.printf(text + ", %d failed", tally.done, tally.failed);
           out.println(tally.findings == 0 ? "" : ": " + tally.findings + " FAULTS");
         });
-    checks.forEach(out::println);
+    checks.values().forEach(out::println);
     out.printf("After a fault all programs had an answer within %.1f s.%n", seconds(longest));
+    if (findings > 0) {
+      out.println(findings + (findings == 1 ? " FAULT" : " FAULTS") + ": see above.");
+      return WRONG;
+    }
     out.println(
-        findings == 0
-            ? "All is well."
-            : findings + (findings == 1 ? " FAULT" : " FAULTS") + ": see above.");
-    return findings == 0;
+        late == 0 ? "All is well." : "Nothing wrong was found, but " + late + " LATE: see above.");
+    return late == 0 ? 0 : LATE;
   }
 }

@@ -8,123 +8,267 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeoutException;
 
 /**
  * Programs that work in files of their own, from making these to comparing them with the ledgers.
  */
 final class Round {
-  /** One for files with copies on other hosts, and one for files without. */
-  private static final List<String> DIRECTORIES = List.of("copied", "plain");
+  private static final Duration READ = Duration.ofSeconds(10);
 
-  private final int number;
-  private final List<Path> mounts;
+  /** Calls on a lost file wait for its home's lease before they fail. */
+  private static final Duration LOST = Duration.ofSeconds(30);
+
+  /** Prints each of the paths whose home is the host that the first argument names. */
+  private static final String WITH_HOME =
+      """
+      import os, sys
+      for path in sys.argv[2:]:
+          if os.getxattr(path, "user.regionfs.home").decode() == sys.argv[1]:
+              print(path)
+      """;
+
+  private final String name;
+  private final Cluster cluster;
   private final Commands commands;
   private final Report report;
   private final Crew crew;
+  private final List<PowerLoss> losses = new ArrayList<>();
 
-  Round(int number, List<Path> mounts, Commands commands, Report report) {
-    this.number = number;
-    this.mounts = mounts;
-    this.commands = commands;
-    this.report = report;
-    crew = new Crew(commands, number);
-  }
+  /** Claimed files without copies whose home has lost power. */
+  private final Set<String> lostClaims = new HashSet<>();
 
   /**
    * @param busy whether the programs make no pauses
    */
-  Crew start(long seed, boolean busy) throws IOException {
-    Files.createDirectory(top(1));
-    prepare();
-    for (String directory : DIRECTORIES) {
-      for (Work work : Work.values()) {
-        for (int host = 1; host <= mounts.size(); host++) {
-          crew.start(work, top(host).resolve(directory), host, mounts.size(), seed, busy);
-        }
-      }
-    }
+  Round(int number, Cluster cluster, Report report, long seed, boolean busy) {
+    this.name = "round-" + number;
+    this.cluster = cluster;
+    this.commands = cluster.commands();
+    this.report = report;
+    crew = new Crew(cluster, name, seed, busy);
+  }
+
+  Crew crew() {
     return crew;
+  }
+
+  void start() throws IOException, InterruptedException, TimeoutException {
+    for (Place place : Place.values()) {
+      Files.createDirectories(directory(place));
+    }
+    limit(directory(Place.LIMITED), 64 << 20, 1000);
+    set(directory(Place.STRIPED), "stripe", cluster.hosts() + "x64K");
+    for (Job job : Job.ALL) {
+      make(job);
+    }
+    for (Job job : Job.ALL) {
+      crew.start(job);
+    }
   }
 
   /** Ends the programs and checks what they have left. */
   void end() throws IOException, InterruptedException {
-    for (Program program : crew.end()) {
-      report.finding(program + " did not end: it " + program.doing());
-    }
-    for (String directory : DIRECTORIES) {
-      for (Work work : Work.values()) {
-        check(work, directory, crew.calls(work, directory));
+    endPrograms(Job.ALL, Crew.ANSWER);
+    for (Job job : Job.ALL) {
+      List<Call> calls = crew.calls(job);
+      if (job.work() == Work.NAMES || job.work() == Work.REGISTERS) {
+        for (PowerLoss loss : losses) {
+          calls = loss.ofNames(calls);
+        }
       }
+      check(job, calls);
+    }
+  }
+
+  private void endPrograms(List<Job> jobs, Duration usual) throws InterruptedException {
+    for (Program program : crew.end(jobs, usual)) {
+      report.late(program + " did not end: it " + program.doing());
     }
   }
 
   void remove() throws IOException, InterruptedException {
-    report.unlessDone(commands.run(Duration.ofMinutes(2), "rm", "-r", top(1)));
+    remove(top(1));
+  }
+
+  private void remove(Path path) throws IOException, InterruptedException {
+    report.unlessDone(commands.run(Duration.ofMinutes(2), "rm", "-r", path));
   }
 
   /** The directory of this round as a host sees it. */
   private Path top(int host) {
-    return mounts.get(host - 1).resolve("round-" + number);
+    return cluster.mount(host).resolve(name);
   }
 
-  /** Makes the files, each at another host. */
-  private void prepare() throws IOException {
-    for (String name : DIRECTORIES) {
-      Path directory = Files.createDirectory(top(1).resolve(name));
-      int home = 0;
-      for (Work work : Work.values()) {
-        if (name.equals("copied")) { // two or three copies of the next file
-          byte[] copies = Integer.toString(2 + home % 2).getBytes(StandardCharsets.US_ASCII);
-          Files.setAttribute(directory, "user:regionfs.replicas", copies);
-        }
-        Path file = top(1 + home++ % mounts.size()).resolve(name).resolve(work.word());
-        if (work.usesDirectory()) {
-          Files.createDirectory(file);
-          continue;
-        }
-        try (RandomAccessFile made = new RandomAccessFile(file.toFile(), "rw")) {
-          made.setLength(work == Work.APPEND ? 0 : 32L * 4096);
-        }
+  private Path directory(Place place) {
+    return top(1).resolve(place.word());
+  }
+
+  /** Each host makes some of the files of a place, and so is their home. */
+  private void make(Job job) throws IOException, InterruptedException {
+    int turn = job.place().works().indexOf(job.work());
+    if (job.place() == Place.COPIED) {
+      set(
+          directory(Place.COPIED),
+          "replicas",
+          Integer.toString(Math.min(2 + turn % 2, cluster.hosts())));
+    }
+    Path file = job.in(top(1 + turn % cluster.hosts()));
+    if (!job.work().usesDirectory()) {
+      try (RandomAccessFile made = new RandomAccessFile(file.toFile(), "rw")) {
+        made.setLength(job.work() == Work.APPEND ? 0 : 32L * Work.BLOCK_SPACING);
       }
+      return;
+    }
+    Files.createDirectory(file);
+    if (job.work() == Work.FILL) {
+      limit(job.in(top(1)), QuotaCheck.MOST_PAGES * QuotaCheck.PAGE_BYTES, QuotaCheck.MOST_FILES);
     }
   }
 
-  /** These files are empty. Reading them shows that their homes know them. */
-  private void readClaimed(Path directory, List<Call> calls)
+  private static void set(Path directory, String attribute, String value) throws IOException {
+    byte[] bytes = value.getBytes(StandardCharsets.US_ASCII);
+    Files.setAttribute(directory, "user:regionfs." + attribute, bytes);
+  }
+
+  private void limit(Path directory, int bytes, int files)
       throws IOException, InterruptedException {
-    List<Object> command = new ArrayList<>(List.of("cat"));
-    calls.stream()
+    report.unlessDone(
+        commands.regionfs(1, "quota", "set", directory, "--bytes", bytes, "--files", files));
+  }
+
+  /**
+   * The jobs whose only bytes are in a host's memory now, wholly or in part. Nothing moves files
+   * until the host has lost power.
+   */
+  List<Job> dependingOn(int host) throws IOException, InterruptedException {
+    List<Job> single =
+        Job.ALL.stream()
+            .filter(job -> job.place() != Place.COPIED && !job.work().usesDirectory())
+            .toList();
+    List<Path> there = withHome(host, single.stream().map(job -> job.in(top(1))).toList());
+    return Job.ALL.stream().filter(job -> isSpread(job) || there.contains(job.in(top(1)))).toList();
+  }
+
+  private static boolean isSpread(Job job) {
+    return job.place() == Place.STRIPED || job.work() == Work.FILL;
+  }
+
+  private List<Path> withHome(int host, List<Path> paths) throws IOException, InterruptedException {
+    List<Object> command = new ArrayList<>(List.of("python3", "-ISc", WITH_HOME, "host-" + host));
+    command.addAll(paths);
+    Commands.Result homes = commands.run(LOST, command.toArray());
+    report.unlessDone(homes);
+    return homes.text().lines().map(Path::of).toList();
+  }
+
+  /** The start of a host's last fsync that was acknowledged by then. Each count makes one. */
+  long lastSync(int host, long before) {
+    return crew.calls(new Job(Place.COPIED, Work.COUNTER)).stream()
+        .filter(call -> call.host() == host && call.isDone() && call.end() < before)
+        .mapToLong(Call::start)
+        .max()
+        .orElse(Long.MIN_VALUE);
+  }
+
+  /**
+   * To be called when the host is back. Checks the jobs that have lost their files, and starts them
+   * again with new ones. Nothing excuses the other jobs' bytes.
+   *
+   * @param lost what {@link #dependingOn} has said before
+   */
+  void recover(PowerLoss loss, List<Job> lost)
+      throws IOException, InterruptedException, TimeoutException {
+    losses.add(loss);
+    endPrograms(lost, LOST);
+    Job names = new Job(Place.PLAIN, Work.NAMES);
+    withHome(loss.host(), claimed(names, loss.ofNames(crew.calls(names))))
+        .forEach(path -> lostClaims.add(path.toString()));
+    for (Job job : lost) {
+      checkLost(job, loss);
+      crew.forget(job);
+      remove(job.in(top(1)));
+      make(job);
+    }
+    for (Job job : lost) {
+      crew.start(job);
+    }
+  }
+
+  /** A lost file gives EIO, and never other bytes than were written. */
+  private void checkLost(Job job, PowerLoss loss) throws IOException, InterruptedException {
+    List<Call> calls = loss.ofLostFile(crew.calls(job));
+    if (job.work() == Work.FILL) { // lost pages do not count any more
+      calls =
+          calls.stream()
+              .filter(call -> call.start() < loss.begin())
+              .map(call -> call.end() < loss.begin() ? call : call.unknown())
+              .toList();
+      report.checked(job, calls, job.work().check().findings(calls));
+      return;
+    }
+    List<String> findings = new ArrayList<>(job.work().check().findings(calls));
+    if (!isSpread(job)) {
+      findings.addAll(loss.acknowledgedInVain(calls));
+    }
+    for (int host = 1; host <= cluster.hosts(); host++) {
+      Commands.Result read = commands.run(LOST, "cat", job.in(top(host)));
+      if (read.isDone()) {
+        findings.addAll(job.work().check().findings(calls, Files.readAllBytes(read.out())));
+      } else if (!read.failure().endsWith("Input/output error")) {
+        report.unlessDone(read);
+      }
+    }
+    report.checked(job, calls, findings.stream().distinct().toList());
+  }
+
+  private List<Path> claimed(Job job, List<Call> calls) {
+    List<Call> certain = calls;
+    for (PowerLoss loss : losses) {
+      certain = loss.ofNames(certain);
+    }
+    return certain.stream()
         .filter(call -> call.is("claim") && call.isDone())
-        .forEach(call -> command.add(directory.resolve(call.request().get(1))));
+        .map(call -> job.in(top(1)).resolve(call.request().get(1)))
+        .toList();
+  }
+
+  /** These files are empty. Reading them shows that their homes know them. */
+  private void readClaimed(Job job, List<Call> calls) throws IOException, InterruptedException {
+    List<Object> command = new ArrayList<>(List.of("cat"));
+    claimed(job, calls).stream()
+        .filter(path -> !lostClaims.contains(path.toString()))
+        .forEach(command::add);
     report.unlessDone(commands.run(Duration.ofMinutes(1), command.toArray()));
   }
 
   /** Every host sees the same, and it is what the programs were told. */
-  private void check(Work work, String directory, List<Call> calls)
-      throws IOException, InterruptedException {
+  private void check(Job job, List<Call> calls) throws IOException, InterruptedException {
     List<String> findings = new ArrayList<>();
     byte[] first = {};
-    for (int host = 1; host <= mounts.size(); host++) {
-      Path path = top(host).resolve(directory).resolve(work.word());
-      Commands.Result read = commands.run(Duration.ofSeconds(10), work.command(path).toArray());
+    for (int host = 1; host <= cluster.hosts(); host++) {
+      Path path = job.in(top(host));
+      Commands.Result read = commands.run(READ, job.work().command(path).toArray());
       if (!read.isDone()) {
-        report.finding(read.failure());
+        report.unlessDone(read);
         continue;
       }
       byte[] left = Files.readAllBytes(read.out());
       if (findings.isEmpty() && first.length == 0) {
         first = left;
-        findings = work.check().findings(calls, left);
-      } else if (!Arrays.equals(first, left)) {
+        findings = job.work().check().findings(calls, left);
+      } else if (!Arrays.equals(first, left) && crew.hasEnded(job)) {
         report.finding("host " + host + " sees other bytes than the first in " + path);
         continue;
       }
       Files.delete(read.out());
     }
-    if (work == Work.NAMES) {
-      readClaimed(top(1).resolve(directory).resolve(work.word()), calls);
+    if (job.work() == Work.NAMES) {
+      readClaimed(job, calls);
     }
-    report.checked(work, directory, calls, findings);
+    report.checked(job, calls, findings);
   }
 }

@@ -12,7 +12,12 @@ enum Work {
   REGISTERS("registers set, made, read and removed"),
   COUNTER("counts under a lock"),
   MAPPED("counts in a mapping under a lock"),
-  UNHELD("words stored in a mapping without a descriptor, and read");
+  UNHELD("words stored in a mapping without a descriptor, and read"),
+  ATOMIC("atomic additions to a region"),
+  FILL("files made and removed at the limit of a quota");
+
+  /** Bytes from one block to the next. So the 32 blocks lie in eight stripes. */
+  static final int BLOCK_SPACING = 16 << 10;
 
   private final String text;
 
@@ -28,17 +33,28 @@ enum Work {
   Check check() {
     return switch (this) {
       case APPEND -> new AppendCheck();
-      case BLOCKS -> new BlockCheck(4096);
+      case BLOCKS -> new BlockCheck(BLOCK_SPACING);
       case UNHELD -> new BlockCheck(64);
       case NAMES -> new NameCheck();
       case REGISTERS -> new RegisterCheck();
-      case COUNTER, MAPPED -> new CounterCheck();
+      case COUNTER, MAPPED, ATOMIC -> new CounterCheck();
+      case FILL -> new QuotaCheck();
     };
   }
 
   /** Whether its programs use a directory and not a file. */
   boolean usesDirectory() {
-    return this == NAMES || this == REGISTERS;
+    return this == NAMES || this == REGISTERS || this == FILL;
+  }
+
+  /** Whether programs do it through mounts. */
+  boolean isOfMounts() {
+    return this != ATOMIC;
+  }
+
+  /** Whether programs do it through the library, in the same file. */
+  boolean isOfLibrary() {
+    return this == APPEND || this == BLOCKS || this == COUNTER || this == ATOMIC;
   }
 
   /** Prints what {@link #check} compares with what the programs were told. */
@@ -47,6 +63,8 @@ enum Work {
       case NAMES -> List.of("ls", path.toString());
       case REGISTERS ->
           List.of("sh", "-c", "find \"$0\" -type l -printf '%P %l\\n' | sort", path.toString());
+      case FILL ->
+          List.of("sh", "-c", "find \"$0\" -type f -printf '%P %s\\n' | sort", path.toString());
       default -> List.of("cat", path.toString());
     };
   }

@@ -1,0 +1,65 @@
+package io.regionfs.chaos;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.regex.Pattern;
+
+/**
+ * Has the cluster compare what it keeps twice. It may be behind after a fault, so a command is
+ * repeated until it can compare. A difference is never tried again.
+ */
+final class Audit {
+  private static final Duration CATCH_UP = Duration.ofSeconds(30);
+
+  private final Cluster cluster;
+  private final Processes processes;
+  private final Report report;
+
+  Audit(Cluster cluster, Processes processes, Report report) {
+    this.cluster = cluster;
+    this.processes = processes;
+    this.report = report;
+  }
+
+  /** Whether all files have all their copies, and these are equal. */
+  boolean copies() throws IOException, InterruptedException {
+    return run("different, made anew", "check");
+  }
+
+  void replicas() throws IOException, InterruptedException {
+    run("DIFFERENT", "meta", "status", "--verify");
+  }
+
+  void quotas() throws IOException, InterruptedException {
+    run("counted, but|wrong directory|another amount", "quota", "check");
+  }
+
+  /**
+   * @param difference what the command prints if it finds one
+   */
+  private boolean run(String difference, String... command)
+      throws IOException, InterruptedException {
+    Commands commands = cluster.commands();
+    Object[] arguments = Arrays.copyOf(command, command.length + 1, Object[].class);
+    arguments[command.length] = cluster.mount(1);
+    long end = System.nanoTime() + commands.patience(CATCH_UP).toNanos();
+    while (true) {
+      Commands.Result result = commands.regionfs(1, arguments);
+      if (result.isDone()) {
+        report.passed(String.join(" ", command), result);
+        return true;
+      }
+      if (Pattern.compile(difference).matcher(result.text()).find()) {
+        report.finding(result.failure() + "\n" + result.text());
+        return false;
+      }
+      if (System.nanoTime() - end > 0) {
+        processes.dumpThreads();
+        report.late(result.failure());
+        return false;
+      }
+      Thread.sleep(500);
+    }
+  }
+}

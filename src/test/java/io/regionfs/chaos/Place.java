@@ -1,0 +1,31 @@
+package io.regionfs.chaos;
+
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
+
+/** The directories that programs work in. They differ in where the bytes of their files are. */
+enum Place {
+  /** Files have two or three copies. */
+  COPIED,
+  PLAIN,
+  /** Under a quota. */
+  LIMITED,
+  /** Files are spread over all hosts. */
+  STRIPED;
+
+  /** Changes of a striped file's size are not atomic, so its programs make none. */
+  List<Work> works() {
+    return switch (this) {
+      case COPIED -> List.copyOf(EnumSet.range(Work.APPEND, Work.UNHELD));
+      case PLAIN -> List.copyOf(EnumSet.range(Work.APPEND, Work.ATOMIC));
+      case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL);
+      case STRIPED -> List.of(Work.BLOCKS);
+    };
+  }
+
+  /** The name of the directory. */
+  String word() {
+    return name().toLowerCase(Locale.ROOT);
+  }
+}
