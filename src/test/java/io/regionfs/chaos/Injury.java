@@ -10,6 +10,8 @@ import java.util.concurrent.Callable;
 final class Injury implements Callable<String> {
   private static final Duration MINUTE = Duration.ofMinutes(1);
 
+  private static final int LEADER_ATTEMPTS = 5;
+
   private final Fault fault;
   private final List<Path> mounts;
   private final Commands commands;
@@ -64,9 +66,7 @@ final class Injury implements Callable<String> {
       case FULL_MEMORY ->
           mayFail(commands.run(MINUTE, "dd", "if=/dev/zero", "of=" + filler(), "bs=1M"));
       case KILL_LEADER -> {
-        Commands.Result leader = commands.cluster("kill-leader");
-        mayFail(leader); // on a slow machine, asking takes so long that another leads by then
-        return leader.text();
+        return killLeader();
       }
       case TRANSFER -> {
         String service = commands.cluster("address", "meta1").text() + ":7470";
@@ -77,6 +77,16 @@ final class Injury implements Callable<String> {
       case DRAIN -> move("drain", "host-" + target, another());
     }
     return target;
+  }
+
+  /** On a slow machine, asking for the leader may time out. Empty if it does each time. */
+  private String killLeader() throws IOException, InterruptedException {
+    for (int attempt = 1; ; attempt++) {
+      Commands.Result leader = commands.cluster("kill-leader");
+      if (leader.isDone() || attempt == LEADER_ATTEMPTS) {
+        return well(leader).text();
+      }
+    }
   }
 
   private void end(String target) throws IOException, InterruptedException {
