@@ -32,6 +32,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Processes;
+import io.regionfs.proto.Origin;
 import io.regionfs.region.CopyKeeper;
 import io.regionfs.region.FileHomes;
 import io.regionfs.region.HomeHandler;
@@ -40,6 +41,7 @@ import io.regionfs.region.LentStatus;
 import io.regionfs.region.MemoryDirectory;
 import io.regionfs.region.RegionMoves;
 import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.threads.DaemonThreads;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
@@ -50,6 +52,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -95,6 +98,9 @@ public final class Node implements ServingProcess {
   private @Nullable EmbeddedMetadata embedded;
   private @Nullable FuseMount mount;
   private @Nullable DiskCopy diskCopy;
+
+  /** Completes with the reason if another process has joined as this node. */
+  private final CompletableFuture<String> replacement = new CompletableFuture<>();
 
   /** Whether {@link #settle} has decided if the files are kept. */
   private boolean settled;
@@ -154,7 +160,7 @@ public final class Node implements ServingProcess {
 
     MetadataClient metadata =
         openMetadata(transport, dispatcher, ports.calls().address(), registry, state);
-    Membership joined = join(metadata, state.key(), ports);
+    Membership joined = join(metadata, state, ports);
     membership = joined;
     if (!options.ownsCluster()) {
       state.joined(joined.clusterId());
@@ -225,12 +231,13 @@ public final class Node implements ServingProcess {
                     options.flags().accessTimes() && !options.flags().readOnly(),
                     options.flags().replicas()),
                 new NodeLease(joined::areLocksHeld, joined::lostLeases)));
-    joined.start(() -> load(lent, fabric), new Duties(lent, fileSystem, quotas));
+    joined.start(() -> load(lent, fabric), new Duties(lent, fileSystem, quotas, replacement));
     lent.keeper().inventory().take();
     MountDirectory.make(options.mountPoint());
     FuseMount mounted =
         lifetimes.add("mount", FuseMount.mount(options.mountPoint(), fileSystem, fuseOptions()));
     mount = mounted;
+    unmountIfReplaced(mounted);
     lifetimes.add("last calls", () -> metadata.giveUpAfter(LAST_CALLS));
     lifetimes.add("last allowances", () -> lent.giveUpAfter(LAST_CALLS));
     fileSystem.resumeExports();
@@ -308,6 +315,12 @@ public final class Node implements ServingProcess {
         joined.clusterId(),
         options.mountPoint(),
         Addresses.text(ports.calls().address()));
+  }
+
+  /** No other host would see what programs write here from then on. */
+  @SuppressWarnings("FutureReturnValueIgnored") // the mount reports its own failures
+  private void unmountIfReplaced(FuseMount mounted) {
+    replacement.thenRun(() -> DaemonThreads.start(mounted::close, "unmount"));
   }
 
   private static List<Path> journal(LentDirectory directory) {
@@ -477,10 +490,11 @@ public final class Node implements ServingProcess {
   }
 
   @SuppressWarnings("MustBeClosedChecker") // closed with this node
-  private Membership join(MetadataClient metadata, long key, Ports ports) throws IOException {
+  private Membership join(MetadataClient metadata, NodeState state, Ports ports)
+      throws IOException {
     name = options.name() == null ? Addresses.hostName() : options.name();
     try {
-      return joinAs(name, metadata, key, ports);
+      return joinAs(name, metadata, state, ports);
     } catch (FsException e) {
       if (e.errno() != Errno.EEXIST) {
         throw e;
@@ -489,17 +503,26 @@ public final class Node implements ServingProcess {
         throw new CommandException(
             "the cluster has a living node of the name " + name + ": give another --name", e);
       }
-      name += "-" + Integer.toHexString((int) key);
-      return joinAs(name, metadata, key, ports);
+      name += "-" + Integer.toHexString((int) state.key());
+      return joinAs(name, metadata, state, ports);
     }
   }
 
   @SuppressWarnings("MustBeClosedChecker") // closed with this node
-  private Membership joinAs(String as, MetadataClient metadata, long key, Ports ports) {
+  private Membership joinAs(String as, MetadataClient metadata, NodeState state, Ports ports)
+      throws IOException {
+    // Only the process that has the state directory can reach a service of its own.
+    Origin origin = options.ownsCluster() ? null : state.origin(LentDirectory.base(options));
     return Membership.join(
         metadata,
         new Membership.Identity(
-            as, key, ports.calls().address(), ports.memory().address(), readOnlyHost(), false));
+            as,
+            state.key(),
+            ports.calls().address(),
+            ports.memory().address(),
+            readOnlyHost(),
+            false,
+            origin));
   }
 
   private boolean readOnlyHost() {
@@ -516,7 +539,11 @@ public final class Node implements ServingProcess {
   }
 
   /** Does what the metadata service asks of this node. */
-  private record Duties(LentMemory lent, RegionFileSystem fileSystem, HomeQuotas quotas)
+  private record Duties(
+      LentMemory lent,
+      RegionFileSystem fileSystem,
+      HomeQuotas quotas,
+      CompletableFuture<String> replacement)
       implements Membership.Listener {
     @Override
     public void dead(List<InodeId> inodes) {
@@ -532,6 +559,11 @@ public final class Node implements ServingProcess {
     @Override
     public void quotas(long version, boolean limitBytes) {
       quotas.changed(version, limitBytes);
+    }
+
+    @Override
+    public void replaced(String reason) {
+      replacement.complete(reason);
     }
   }
 
@@ -587,6 +619,9 @@ public final class Node implements ServingProcess {
   public void awaitEnd() throws InterruptedException {
     if (mount != null) {
       mount.awaitEnd();
+    }
+    if (replacement.isDone()) {
+      throw new CommandException(replacement.join());
     }
   }
 

@@ -3,6 +3,7 @@ package io.regionfs.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.proto.Origin;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -62,6 +63,27 @@ class NodeStateTest {
     Path metadata = Directories.makePrivate(state.resolve(KeptFiles.METADATA));
     new ReplicaIdentity(1, "127.0.0.1:1", 1, "c", List.of("1=127.0.0.1:1")).keepWithLog(metadata);
     return metadata;
+  }
+
+  @Test
+  @SuppressWarnings("MustBeClosedChecker") // closed at once
+  void theOriginTellsARestartFromACopy() throws Exception {
+    StateLock.take(state).close();
+    Origin first = open(false).origin(memory);
+    StateLock.take(state).close();
+    assertThat(open(false).origin(memory)).isEqualTo(first);
+    assertThat(first.getHasMemory()).isFalse();
+
+    Path original = state;
+    state = Directories.makePrivate(directory.resolve("copy"));
+    for (String file : List.of("lock", Identity.FILE)) {
+      Files.copy(original.resolve(file), state.resolve(file));
+    }
+    lend(memory);
+    Origin copy = open(false).origin(memory);
+    assertThat(copy.getLock()).isNotEqualTo(first.getLock());
+    assertThat(copy.getDirectory()).isNotEqualTo(first.getDirectory());
+    assertThat(copy.getHasMemory()).isTrue();
   }
 
   @Test
