@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
-import io.regionfs.posix.TerminalText;
 import io.regionfs.daemon.Sizes;
+import io.regionfs.posix.TerminalText;
 import java.time.Instant;
 import java.time.LocalTime;
 import java.time.ZoneId;

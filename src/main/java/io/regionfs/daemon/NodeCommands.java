@@ -1,11 +1,11 @@
 package io.regionfs.daemon;
 
-import java.util.Objects;
-import java.util.HashMap;
 import io.regionfs.client.Addresses;
 import java.net.InetSocketAddress;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** The commands that a running node answers. */
