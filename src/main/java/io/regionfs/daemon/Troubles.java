@@ -43,22 +43,25 @@ record Troubles(String service) {
       @Nullable HurtFiles files,
       Map<String, @Nullable Object> metadata) {
     List<Trouble> found = new ArrayList<>();
-    String metaStatus = "regionfs meta status --meta " + service;
+    String metaStatus =
+        "'regionfs meta status DIR' (without a mount: --meta "
+            + service
+            + ", and any --secret-file)";
     if (!Boolean.TRUE.equals(metadata.get("reachable"))) {
       found.add(
           new Trouble(
               "",
               "the metadata service does not answer: names cannot be looked up or changed, and"
                   + " files with copies wait",
-              "start its replicas again; '" + metaStatus + "' lists them"));
+              "start its replicas again; " + metaStatus + " lists them"));
     } else if (metadata.get("trouble") instanceof String text && !text.isEmpty()) {
-      found.add(new Trouble("", "metadata service: " + text, metaStatus));
+      found.add(new Trouble("", "metadata service: " + text, "see " + metaStatus));
     } else if (files == null) {
       found.add(
           new Trouble(
               "",
               "the metadata service does not say which files lack a host",
-              "'" + metaStatus + "' shows whether its replicas work and have this host's version"));
+              metaStatus + " shows whether its replicas work and have this host's version"));
     }
     for (ClusterActivity.Host host : hosts) {
       if (host.node().alive()) {

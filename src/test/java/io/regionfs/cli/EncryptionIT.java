@@ -26,10 +26,23 @@ class EncryptionIT {
       Shell.Result encrypted = status(cluster, "env");
       encrypted.succeeded();
       assertThat(encrypted.out()).contains("encrypted");
+      Shell.Result ofMount =
+          cluster.exec(
+              1,
+              "env",
+              "-u",
+              "REGIONFS_ENCRYPT",
+              "-u",
+              "REGIONFS_SECRET_FILE",
+              Shell.REGIONFS,
+              "meta",
+              "status",
+              cluster.mnt(1));
+      assertThat(ofMount.succeeded().out()).contains("leader", "encrypted");
       if (software) {
         Shell.Result plain = status(cluster, "env", "-u", "REGIONFS_ENCRYPT");
         assertThat(plain.exit()).isEqualTo(1);
-        assertThat(plain.out()).contains("give --encrypt");
+        assertThat(plain.out()).contains("refuses this command", "give --encrypt");
       }
     }
   }
