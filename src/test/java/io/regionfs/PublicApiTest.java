@@ -1,7 +1,6 @@
 package io.regionfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import java.io.IOException;
 import java.lang.reflect.Executable;
@@ -39,20 +38,9 @@ class PublicApiTest {
     }
     List<String> released = Files.readAllLines(RELEASED);
     String last = released.get(0).substring(VERSION.length());
-    assumeThat(compatibleWith(version()))
-        .as("a version that must be compatible with %s", last)
-        .isEqualTo(compatibleWith(last));
     assertThat(api)
-        .as("what programs for version %s use; CONTRIBUTING.md says when it may change", last)
+        .as("what programs for version %s use", last)
         .containsAll(released.subList(1, released.size()));
-  }
-
-  /**
-   * Versions with the same beginning are compatible: the major version, before 1.0 the minor one.
-   */
-  private static String compatibleWith(String version) {
-    String[] numbers = version.split("\\.", -1);
-    return numbers[0].equals("0") ? "0." + numbers[1] : numbers[0];
   }
 
   private static String version() throws IOException {
