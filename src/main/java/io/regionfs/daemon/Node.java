@@ -496,6 +496,9 @@ public final class Node implements ServingProcess {
     try {
       return joinAs(name, metadata, state, ports);
     } catch (FsException e) {
+      if (e.errno() == Errno.EPERM) {
+        throw new CommandException(e.detail(), e);
+      }
       if (e.errno() != Errno.EEXIST) {
         throw e;
       }
@@ -503,7 +506,7 @@ public final class Node implements ServingProcess {
         throw new CommandException(
             "the cluster has a living node of the name " + name + ": give another --name", e);
       }
-      name += "-" + Integer.toHexString((int) state.key());
+      name = Membership.distinctName(name, state.key());
       return joinAs(name, metadata, state, ports);
     }
   }

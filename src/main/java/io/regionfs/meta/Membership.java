@@ -202,6 +202,12 @@ public final class Membership implements AutoCloseable {
       sent = System.nanoTime();
       answer = askToJoin(node, Duration.ofNanos(sent - refused));
     }
+    if (number != 0 && answer.getErrno() == Errno.EEXIST.code()) {
+      // Otherwise its files would be away for as long as the other host runs.
+      node.setName(distinctName(identity.name, identity.key));
+      LOG.warn("Another host has taken this one's name meanwhile; joining as {}", node.getName());
+      answer = askToJoin(node, Duration.ZERO);
+    }
     JoinReply reply = LeaderCalls.checked(answer).getJoined();
     metadata.calls().cluster(reply.getClusterId());
     metadata
@@ -210,6 +216,11 @@ public final class Membership implements AutoCloseable {
     metadata.speakFor(new NodeId(reply.getNode()));
     metadata.cache().extend(reply.getTerm(), sent, cacheLeaseNanos(reply));
     return reply;
+  }
+
+  /** The name for a node whose own name a living node has. */
+  public static String distinctName(String name, long key) {
+    return name + "-" + Integer.toHexString((int) key);
   }
 
   private Reply askToJoin(AddNode.Builder node, Duration waited) {

@@ -14,6 +14,9 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.Command;
+import io.regionfs.proto.ExpireNode;
+import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcClient;
@@ -219,6 +222,27 @@ class MetadataClientTest {
         throw new RpcException(Outcome.NOT_SENT, "cut");
       }
       return super.call(request, deadline, abandoned);
+    }
+  }
+
+  @Test
+  void aNodeComesBackThoughAnotherHasTakenItsName() {
+    InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);
+    try (Line line = new Line();
+        MetadataClient first = new MetadataClient(List.of(line), MetadataClientOptions.PATIENT);
+        MetadataClient second = new MetadataClient(List.of(line), MetadataClientOptions.PATIENT);
+        Membership one =
+            Membership.join(first, new Membership.Identity("a", 1, address, address))) {
+      ExpireNode.Builder silent = ExpireNode.newBuilder().setNode(one.node().value());
+      replica.apply(
+          Command.newBuilder().setOperation(Operation.newBuilder().setExpireNode(silent)).build());
+      try (Membership two =
+          Membership.join(second, new Membership.Identity("a", 2, address, address))) {
+        one.joinAgain();
+        assertThat(second.node(one.node()).name()).isEqualTo("a-1");
+        assertThat(second.node(two.node()).name()).isEqualTo("a");
+        assertThat(second.nodes()).allMatch(ClusterNode::alive);
+      }
     }
   }
 
