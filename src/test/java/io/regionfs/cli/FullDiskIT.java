@@ -67,15 +67,15 @@ class FullDiskIT {
             FabricUnderTest.option())
         .succeeded();
     Path mnt = mounts.newMountPoint("a");
-    // Without it, a change that was taken just before keeps the directory from being read.
-    mounts.mount(mnt, "--meta", address, "-o", "dirsync").succeeded();
+    mounts.mount(mnt, "--meta", address).succeeded();
     Files.createDirectory(mnt.resolve("before"));
     Path filler = disk.resolve("filler");
     mounts.shell.run("sh", "-c", "head -c 200M /dev/zero >" + filler);
     Shell.await("no change is taken", () -> !tryToMake(mnt.resolve("during")));
     assertThatThrownBy(() -> Files.createDirectory(mnt.resolve("other")))
         .hasMessageContaining("No space left");
-    assertThat(mnt.resolve("before")).isDirectory();
+    assertThat(mnt.resolve("before")).isEmptyDirectory();
+    Files.delete(mnt.resolve("before"));
     assertThat(mounts.shell.regionfs("status", mnt).succeeded().out()).contains("TROUBLE");
     Object trouble = StatusText.map(mounts.status(mnt), "metadata").get("trouble");
     assertThat(trouble).asString().contains("replica 1").isNotEqualTo("");
