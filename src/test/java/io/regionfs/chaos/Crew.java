@@ -14,7 +14,7 @@ final class Crew {
   static final Duration ANSWER = Duration.ofSeconds(10);
 
   /** Between two calls of a program. */
-  private static final double MOST_SECONDS = 0.25;
+  private static final double MOST_SECONDS = 0.4;
 
   private final Cluster cluster;
   private final Commands commands;
