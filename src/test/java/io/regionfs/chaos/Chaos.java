@@ -52,12 +52,18 @@ public final class Chaos {
 
   private void run(Duration time) throws IOException, InterruptedException, TimeoutException {
     Round round = new Round(1, cluster, report, seed, !faults);
-    Injuries injuries = start(round);
-    List<Processes.Holding> before = processes.holdingsAtWork();
-    if (faults) {
-      injuries.during(time);
-    } else {
-      round = continueInRounds(round, time);
+    List<Processes.Holding> before;
+    try {
+      Injuries injuries = start(round);
+      before = processes.holdingsAtWork();
+      if (faults) {
+        injuries.during(time);
+      } else {
+        round = continueInRounds(round, time);
+      }
+    } catch (TimeoutException e) {
+      round.checkLedgers();
+      throw e;
     }
     round.end();
     for (LibraryHost library : cluster.libraries()) {
@@ -65,11 +71,11 @@ public final class Chaos {
         report.late("a program that uses the library did not end");
       }
     }
-    checkGrowth(before);
     Audit audit = new Audit(cluster, processes, report);
     audit.copies();
     audit.quotas();
     audit.replicas();
+    checkGrowth(before);
   }
 
   private Injuries start(Round round) throws IOException, InterruptedException, TimeoutException {
@@ -108,7 +114,7 @@ public final class Chaos {
 
   /** What programs held is given back soon after they have ended. */
   private void checkGrowth(List<Processes.Holding> before)
-      throws IOException, InterruptedException {
+      throws IOException, InterruptedException, TimeoutException {
     long end = System.nanoTime() + commands.patience(Duration.ofSeconds(30)).toNanos();
     List<String> growth = processes.growth(before);
     while (!growth.isEmpty() && System.nanoTime() - end < 0) {

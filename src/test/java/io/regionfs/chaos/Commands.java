@@ -18,6 +18,9 @@ final class Commands {
       Pattern.compile(
           "timed out|no metadata service answers|(did|does) not (answer|end)|has no leader");
 
+  /** Characters of a command in a message; some name hundreds of files. */
+  private static final int LONGEST_SHOWN = 200;
+
   private final Path scripts;
   private final Path work;
   private final double patience;
@@ -53,8 +56,9 @@ final class Commands {
     /** For people: what failed and why. */
     String failure() throws IOException {
       String why = Files.readString(errors).strip();
+      String line = command.replaceAll("\\s+", " ");
       return "'"
-          + command
+          + (line.length() > LONGEST_SHOWN ? line.substring(0, LONGEST_SHOWN) + "…" : line)
           + "' "
           + (exit < 0 ? "had no end and was killed" : "failed with " + exit)
           + (why.isEmpty() ? "" : ": " + why.substring(why.lastIndexOf('\n') + 1));

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeoutException;
 
 /** The processes of a cluster: its nodes, and the replicas of the metadata service. */
 final class Processes {
@@ -50,7 +51,7 @@ final class Processes {
    * What all hold at several moments while programs work. Connections are made when a program first
    * needs them, so one moment would tell too little.
    */
-  List<Holding> holdingsAtWork() throws IOException, InterruptedException {
+  List<Holding> holdingsAtWork() throws IOException, InterruptedException, TimeoutException {
     List<Holding> all = new ArrayList<>();
     for (int moment = 0; moment < 4; moment++) {
       Thread.sleep(4000);
@@ -60,8 +61,11 @@ final class Processes {
   }
 
   /** Of those that answer. */
-  private List<Holding> holdings() throws IOException, InterruptedException {
+  private List<Holding> holdings() throws IOException, InterruptedException, TimeoutException {
     Commands.Result samples = commands.run(MINUTE, "python3", commands.script("chaos.d/sample.py"));
+    if (samples.exit() < 0) {
+      throw new TimeoutException(samples.failure());
+    }
     List<List<String>> lines =
         samples.text().lines().map(line -> List.of(line.split("\t", -1))).toList();
     List<Holding> holdings = new ArrayList<>();
@@ -82,9 +86,14 @@ final class Processes {
    *
    * @param before when everything worked and all programs were at work
    */
-  List<String> growth(List<Holding> before) throws IOException, InterruptedException {
+  List<String> growth(List<Holding> before)
+      throws IOException, InterruptedException, TimeoutException {
     List<String> growth = new ArrayList<>();
     for (Holding now : holdings()) {
+      if (before.stream().noneMatch(then -> then.isReplica() == now.isReplica())) {
+        throw new TimeoutException(
+            "no process like host " + now.host + " has answered at the start");
+      }
       now.amounts.forEach(
           (column, amount) -> {
             long most =

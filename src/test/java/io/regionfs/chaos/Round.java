@@ -84,6 +84,16 @@ final class Round {
     }
   }
 
+  /** For a run that is given up: checks what the ledgers show without the cluster. */
+  void checkLedgers() {
+    for (Job job : Job.ALL) {
+      List<Call> calls = crew.calls(job);
+      if (job.work() != Work.FILL) { // a loss of power may just have freed its quota
+        report.checked(job, calls, job.work().check().findings(calls));
+      }
+    }
+  }
+
   private void endPrograms(List<Job> jobs, Duration usual) throws InterruptedException {
     for (Program program : crew.end(jobs, usual)) {
       report.late(program + " did not end: it " + program.doing());
@@ -144,7 +154,7 @@ final class Round {
    * The jobs whose only bytes are in a host's memory now, wholly or in part. Nothing moves files
    * until the host has lost power.
    */
-  List<Job> dependingOn(int host) throws IOException, InterruptedException {
+  List<Job> dependingOn(int host) throws IOException, InterruptedException, TimeoutException {
     List<Job> single =
         Job.ALL.stream()
             .filter(job -> job.place() != Place.COPIED && !job.work().usesDirectory())
@@ -157,10 +167,14 @@ final class Round {
     return job.place() == Place.STRIPED || job.work() == Work.FILL;
   }
 
-  private List<Path> withHome(int host, List<Path> paths) throws IOException, InterruptedException {
+  private List<Path> withHome(int host, List<Path> paths)
+      throws IOException, InterruptedException, TimeoutException {
     List<Object> command = new ArrayList<>(List.of("python3", "-ISc", WITH_HOME, "host-" + host));
     command.addAll(paths);
     Commands.Result homes = commands.run(LOST, command.toArray());
+    if (homes.exit() < 0) {
+      throw new TimeoutException(homes.failure());
+    }
     report.unlessDone(homes);
     return homes.text().lines().map(Path::of).toList();
   }
