@@ -7,6 +7,8 @@ regionfs=$top/scripts/regionfs
 
 # The same sorting, messages and file names whatever the caller's locale.
 export LC_ALL=C.UTF-8
+# A build is over before the optimising compiler would pay.
+export MAVEN_OPTS=${MAVEN_OPTS:--XX:TieredStopAtLevel=1 -XX:+UseSerialGC}
 
 # Says what is being done, on stderr, so that a command's own output stays clean.
 say() { printf '== %s\n' "$*" >&2; }
