@@ -13,7 +13,7 @@ import java.util.List;
 
 /**
  * Reads {@code @FILE}, a file of arguments, as the systemd units give it to {@code mount} and
- * {@code meta}.
+ * {@code meta}. A word that names an existing path is that path.
  *
  * <p>Words are split as a shell splits them, but nothing is expanded. Quotes may begin within a
  * word. A comment begins with a word that begins with #. A backslash escapes only quotes and
@@ -38,7 +38,7 @@ final class ArgumentFile {
   private static List<String> expand(List<String> arguments, int depth) {
     List<String> expanded = new ArrayList<>();
     for (String argument : arguments) {
-      if (!argument.startsWith("@") || expanded.contains("--")) {
+      if (!argument.startsWith("@") || expanded.contains("--") || exists(argument)) {
         expanded.add(argument);
       } else if (argument.startsWith("@@")) {
         expanded.add(argument.substring(1));
@@ -53,11 +53,13 @@ final class ArgumentFile {
     return expanded;
   }
 
-  /** A directory may be called {@code @types}. A misspelled file must not become a mount point. */
+  /** A directory may be called {@code @types}. */
+  private static boolean exists(String path) {
+    return Files.exists(Path.of(path), LinkOption.NOFOLLOW_LINKS);
+  }
+
+  /** A misspelled file must not become a mount point. */
   private static boolean namesFile(String argument) {
-    if (Files.exists(Path.of(argument), LinkOption.NOFOLLOW_LINKS)) {
-      return false;
-    }
     Path file = Path.of(argument.substring(1));
     return file.isAbsolute()
         || argument.endsWith(".conf")

@@ -69,7 +69,7 @@ final class CheckCommand implements Callable<Integer> {
       TreeWalk.below(
           path,
           found -> {
-            if (found.isFile() && found.replicas() > 1 && found.size() > 0) {
+            if (found.isFile() && found.replicas() > 1 && found.mayHaveBytes()) {
               byte[] name = found.path().getBytes(StandardCharsets.ISO_8859_1);
               compare(path.node(), new String(name, StandardCharsets.UTF_8), found.inode());
             }

@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -114,7 +113,7 @@ public final class Main implements Runnable {
 
   static int execute(CommandLine program, String... arguments) {
     List<String> words = List.of(arguments);
-    if (takesArgumentFiles(program, words)) {
+    if (!words.contains(BackgroundProcess.OPTION)) { // the launching process has read them
       try {
         words = ArgumentFile.expand(words);
       } catch (IllegalArgumentException e) {
@@ -123,22 +122,6 @@ public final class Main implements Runnable {
       }
     }
     return program.execute(words.toArray(String[]::new));
-  }
-
-  /** To all commands but those that start a process, {@code @types} is a path like any other. */
-  private static boolean takesArgumentFiles(CommandLine program, List<String> words) {
-    if (words.isEmpty() || words.contains(BackgroundProcess.OPTION)) {
-      return false;
-    }
-    return switch (words.get(0)) {
-      case "mount" -> true;
-      case "meta" ->
-          words.size() > 1
-              && !Objects.requireNonNull(program.getSubcommands().get("meta"))
-                  .getSubcommands()
-                  .containsKey(words.get(1));
-      default -> words.get(0).startsWith("@");
-    };
   }
 
   /**

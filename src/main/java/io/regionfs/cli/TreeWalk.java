@@ -55,6 +55,11 @@ final class TreeWalk {
       return isAt(host) || copyHosts.contains(host);
     }
 
+    /** False for a file that is known to be empty, so that no host is needed to read it. */
+    boolean mayHaveBytes() {
+      return size > 0 || unsettled;
+    }
+
     boolean isFile() {
       return type == FileType.FILE_TYPE_FILE_VALUE;
     }

@@ -41,7 +41,7 @@ final class UnreadableFiles {
   }
 
   void consider(TreeWalk.Found found) {
-    if (found.isFile() && (found.size() > 0 || found.unsettled())) {
+    if (found.isFile() && found.mayHaveBytes()) {
       waiting.add(found);
       if (waiting.size() == TOGETHER) {
         finish();

@@ -152,6 +152,9 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
       case READ_FILES -> {
         return HomeReply.getDefaultInstance(); // each host reads them by itself
       }
+      case CHECK_ALLOWANCES -> {
+        return HomeReply.getDefaultInstance(); // a program's memory counts for no quota
+      }
       case FIND_MISSING -> {
         InodeList.Builder missing = InodeList.newBuilder();
         call.getFindMissing().getInodesList().stream()

@@ -104,29 +104,30 @@ public record MountFlags(
     int replicas = 1;
     Set<String> kernel = new LinkedHashSet<>();
     for (String option : MountWords.split(options)) {
-      if (option.equals("allow_other")) {
-        allowOther = true;
-      } else if (option.equals("ro") || option.equals("rw")) {
-        readOnly = option.equals("ro");
-      } else if (option.equals(READ_ONLY_HOST)) {
-        readOnlyHost = true;
-      } else if (option.equals("atime") || option.equals(NO_ACCESS_TIMES)) {
-        accessTimes = option.equals("atime");
-      } else if (option.equals("dirsync") || option.equals("sync")) {
+      String name = option.split("=", 2)[0];
+      if (name.equals("allow_other")) {
+        allowOther = isOn(name, option);
+      } else if (name.equals("ro") || name.equals("rw")) {
+        readOnly = name.equals("ro") == isOn(name, option);
+      } else if (name.equals(READ_ONLY_HOST)) {
+        readOnlyHost = isOn(name, option);
+      } else if (name.equals("atime") || name.equals(NO_ACCESS_TIMES)) {
+        accessTimes = name.equals("atime") == isOn(name, option);
+      } else if (name.equals("dirsync") || name.equals("sync")) {
         // What write(2) has written is in the memory of the file's home in any case.
-        dirsync = true;
+        dirsync = isOn(name, option);
       } else if (option.startsWith("squash=")) {
         squash = Squash.parse(MountWords.value(option));
       } else if (option.startsWith(REPLICAS)) {
         replicas = UserInput.replicas(MountWords.value(option));
-      } else if (option.equals("soft")) {
-        soft = true;
+      } else if (name.equals("soft")) {
+        soft = isOn(name, option);
       } else if (option.startsWith("timeout=")) {
         timeout = seconds(MountWords.value(option));
       } else if (option.startsWith("transport=")) {
         transport = Transport.parse(MountWords.value(option));
-      } else if (option.equals("passthrough") || option.equals("nopassthrough")) {
-        passThrough = option.equals("passthrough");
+      } else if (name.equals("passthrough") || name.equals("nopassthrough")) {
+        passThrough = name.equals("passthrough") == isOn(name, option);
       } else if (option.startsWith("coherent=")) {
         coherence = Coherence.parse(MountWords.value(option));
       } else if (option.startsWith("lifetime=")) {
@@ -164,6 +165,11 @@ public record MountFlags(
         accessTimes,
         replicas,
         List.copyOf(kernel));
+  }
+
+  /** A switch is on if it stands alone, or else as its value says. */
+  private static boolean isOn(String name, String option) {
+    return option.equals(name) || UserInput.isOn(name, MountWords.value(option));
   }
 
   private static Duration seconds(String text) {

@@ -40,6 +40,10 @@ class HurtFilesIT {
       assertThat(cluster.exec(1, Shell.REGIONFS, "find", "--lost", here).succeeded().out().lines())
           .containsExactly(here.resolve("single").toString());
       assertThat(cluster.counter(2, "copies", "held")).isEqualTo(2);
+      try (var empty = Files.newOutputStream(safe.resolve("empty so far"))) {
+        assertThat(cluster.exec(1, Shell.REGIONFS, "check", here).succeeded().out())
+            .startsWith("3 files with copies");
+      }
 
       Files.delete(here.resolve("single"));
       Shell.await("all is well", () -> StatusText.list(cluster.status(1), "trouble").isEmpty());

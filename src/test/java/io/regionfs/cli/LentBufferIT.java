@@ -44,6 +44,7 @@ class LentBufferIT {
         Path path = files.getPath("/memory");
         try (Closeable lent = Region.lend(path, memory)) {
           used(file, path, memory);
+          mounts.shell.regionfs("quota", "check", mnt).succeeded();
           assertThatThrownBy(() -> Region.lend(path, memory).close())
               .isInstanceOf(FileAlreadyExistsException.class);
           assertThat(lent).isNotNull();

@@ -119,13 +119,13 @@ class MainTest {
   }
 
   @Test
-  void onlyMountAndMetaReadFilesOfArguments() throws IOException {
+  void filesOfArgumentsAreReadButPathsAreNot() throws IOException {
     Path file = Files.writeString(directory.resolve("note"), "--help");
     assertThat(run("mount", "@" + file)).isZero();
     assertThat(run("meta", "@" + file)).isZero();
-    assertThat(run("region", "@" + file)).isEqualTo(1);
-    assertThat(err.toString()).contains("@" + file);
-    assertThat(run("meta", "status", "@" + file)).isEqualTo(1);
+    assertThat(run("meta", "status", "@" + file)).isZero();
+    assertThat(run("region", "@src")).isEqualTo(1);
+    assertThat(err.toString()).contains("@src");
     assertThat(run("mount", "@" + file + ".conf")).isEqualTo(2);
     assertThat(err.toString()).contains("cannot read the arguments in " + file + ".conf");
   }

@@ -37,6 +37,14 @@ class MountFlagsTest {
   }
 
   @Test
+  void switchesTakeValues() {
+    assertThat(MountFlags.parse(List.of("read_only_host=no,dirsync=0,ro=off,passthrough=Yes")))
+        .isEqualTo(MountFlags.NONE);
+    assertThat(MountFlags.parse(List.of("allow_other=true,passthrough=no")))
+        .isEqualTo(MountFlags.parse(List.of("allow_other,nopassthrough")));
+  }
+
+  @Test
   void softAloneHasATimeLimit() {
     assertThat(MountFlags.parse(List.of("soft")).timeout()).isNotNull();
     assertThat(MountFlags.parse(List.of("rw,defaults"))).isEqualTo(MountFlags.NONE);
