@@ -73,7 +73,8 @@ final class ClusterFixture implements AutoCloseable {
           new ArrayList<>(List.of("up", hosts, "--meta", replicas, "--memory", "512M"));
       command.addAll(FabricUnderTest.clusterOptions());
       command.addAll(options);
-      command.add("--");
+      // Else each node measures the transports when it starts.
+      command.addAll(List.of("--", "-o", "transport=threads"));
       command.addAll(List.of(mountOptions));
       cluster(command.toArray()).succeeded();
       up = true;

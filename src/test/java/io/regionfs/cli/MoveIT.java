@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -101,7 +102,7 @@ class MoveIT extends SharedCluster {
             cluster.mnt(3).resolve("log"),
             stop));
     try {
-      for (int turn = 0; turn < 10; turn++) {
+      for (int turn = 0; turn < Rounds.of(4, 20); turn++) {
         move("--to", name(turn % 2 == 0 ? 2 : 1), blocks, log).succeeded();
       }
     } finally {

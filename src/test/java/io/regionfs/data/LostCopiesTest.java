@@ -62,9 +62,12 @@ class LostCopiesTest {
     int lacking = homes.keeper(ONE).repairs().regions();
     int copied = homes.keeper(ONE).copiedRegionCount();
     long lost = lostAt(TWO);
+    // The home may have noticed some by itself, and have had the service forget them.
+    long unlisted =
+        files.stream().filter(file -> homes.attributes(file).copies().hosts().isEmpty()).count();
     int there = homes.keeper(TWO).heldCopyCount();
     assertThat(lacking + there).isGreaterThanOrEqualTo(FILES);
-    assertThat(lost + there).isGreaterThanOrEqualTo(FILES);
+    assertThat(lost + unlisted + there).isGreaterThanOrEqualTo(FILES);
     assertThat(copied).isLessThanOrEqualTo(there);
 
     for (InodeId file : files) {

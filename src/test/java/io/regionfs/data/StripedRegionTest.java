@@ -7,6 +7,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Stripes;
+import io.regionfs.testing.Rounds;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
@@ -60,7 +61,7 @@ class StripedRegionTest {
     System.out.println("behavesAsOneRegion: seed " + seed);
     Random random = new Random(seed);
     byte[] model = new byte[0];
-    for (int step = 0; step < 300; step++) {
+    for (int step = 0; step < Rounds.of(150, 1_500); step++) {
       boolean here = random.nextBoolean();
       RegionBytes bytes = here ? ones : others;
       Region region = here ? atOne : elsewhere;

@@ -14,7 +14,7 @@ class ShellWordsTest {
     String command = ShellWords.command("printf", "%s\\0", ShellWords.class.getSimpleName());
     assertThat(command).isEqualTo("printf '%s\\0' ShellWords");
     Process shell =
-        new ProcessBuilder("sh", "-c", "printf '%s\\0' " + ShellWords.command(words.toArray()))
+        new ProcessBuilder("bash", "-c", "printf '%s\\0' " + ShellWords.command(words.toArray()))
             .start();
     String read = new String(shell.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     assertThat(read.split("\0", -1)).startsWith(words.toArray(String[]::new));

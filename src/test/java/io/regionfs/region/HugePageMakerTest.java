@@ -12,6 +12,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.OwnTmpfs;
+import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -214,7 +215,7 @@ class HugePageMakerTest {
     BackingFile direct = null;
     rounds.start();
     try {
-      for (int i = 0; i < 600; i++) {
+      for (int i = 0; i < Rounds.of(200, 1_200); i++) {
         int offset = random.nextInt(most - HUGE);
         int length = 1 + random.nextInt(HUGE);
         switch (random.nextInt(8)) {

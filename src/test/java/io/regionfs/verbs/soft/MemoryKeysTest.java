@@ -18,7 +18,7 @@ class MemoryKeysTest {
     for (int i = 0; i < KEYS; i++) {
       int key = keys.next();
       BitSet given = key < 0 ? negative : positive;
-      assertThat(given.get(key & Integer.MAX_VALUE)).as("key " + i + ", seed " + seed).isFalse();
+      assertThat(given.get(key & Integer.MAX_VALUE)).as("key %d, seed %d", i, seed).isFalse();
       given.set(key & Integer.MAX_VALUE);
     }
   }
