@@ -28,6 +28,7 @@ import io.regionfs.meta.RecallHandler;
 import io.regionfs.meta.Replicas;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.LibC;
@@ -606,7 +607,7 @@ public final class Node implements ServingProcess {
 
   /** What only this process knows to be wrong; empty: nothing. */
   private String trouble(Fabric fabric) {
-    return Stream.of(remark, fabric.trouble())
+    return Stream.of(remark, fabric.trouble(), HeapLimit.ofProcess().trouble())
         .filter(text -> !text.isEmpty())
         .collect(Collectors.joining("; "));
   }

@@ -111,6 +111,11 @@ public final class HeapLimit {
         + "m";
   }
 
+  /** What status shows; empty if there is room. A full heap is measured again from time to time. */
+  public String trouble() {
+    return full && !look() ? "takes no new files, as " + refusal() : "";
+  }
+
   private synchronized boolean look() {
     if (full ? clock.getAsLong() - notBefore >= 0 : mayBeFull()) {
       measure();

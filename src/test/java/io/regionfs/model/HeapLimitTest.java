@@ -40,6 +40,16 @@ class HeapLimitTest {
   }
 
   @Test
+  void troubleEndsWithoutAnotherAttemptToGrow() {
+    assertThat(limit.trouble()).isEmpty();
+    heap.setFull(true);
+    assertThat(limit.trouble()).contains("no new files", "-Xmx200m");
+    heap.live = 0;
+    heap.nanos = TimeUnit.SECONDS.toNanos(1);
+    assertThat(limit.trouble()).isEmpty();
+  }
+
+  @Test
   void theOldGenerationOfThisProcessIsFound() {
     JvmHeap real = new JvmHeap();
     long before = real.collections();

@@ -7,6 +7,7 @@ import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.error.RaftError;
 import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.raft.RaftOptions.Role;
+import io.regionfs.model.HeapLimit;
 import io.regionfs.model.Release;
 import io.regionfs.proto.AdministrationReply;
 import java.io.IOException;
@@ -48,6 +49,7 @@ final class ReplicaMembership {
   }
 
   AdministrationReply status() {
+    String trouble = supervisor.trouble();
     AdministrationReply.Builder status =
         AdministrationReply.newBuilder()
             .setVersion(Release.version())
@@ -55,7 +57,7 @@ final class ReplicaMembership {
             .setId(options.id())
             .setTerm(leaders.known().term())
             .setLeader(leaders.leaderId())
-            .setTrouble(supervisor.trouble())
+            .setTrouble(trouble.isEmpty() ? HeapLimit.ofProcess().trouble() : trouble)
             .setLogBytes(bytesOnDisk())
             .setEncryptsLog(options.encryption() != null);
     Engine engine = supervisor.engine();
