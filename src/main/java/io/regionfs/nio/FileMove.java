@@ -15,7 +15,10 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Objects;
 
-/** Moves one file, link or directory. Within a cluster this is one step for all hosts. */
+/**
+ * Moves one file, link or directory. Within a cluster this is one step for all hosts. What cannot
+ * be renamed, to another cluster or another quota, is copied and removed.
+ */
 record FileMove(ClusterPath source, ClusterPath target) {
   private static final int RENAME_NOREPLACE = 1;
   private static final int RENAME_EXCHANGE = 2;
@@ -33,14 +36,22 @@ record FileMove(ClusterPath source, ClusterPath target) {
             "copy option " + Objects.requireNonNull(option) + " not supported");
       }
     }
+    String obstacle = "they are in different clusters";
     if (source.getFileSystem() == target.getFileSystem()) {
-      rename(replace || atomic, atomic);
-    } else if (atomic) {
-      throw new AtomicMoveNotSupportedException(
-          source.toString(), target.toString(), "they are in different clusters");
-    } else {
-      moveAcross(replace);
+      try {
+        rename(replace || atomic, atomic);
+        return;
+      } catch (FileSystemException e) {
+        if (!Failures.is(e, Errno.EXDEV)) {
+          throw e;
+        }
+        obstacle = e.getReason();
+      }
     }
+    if (atomic) {
+      throw new AtomicMoveNotSupportedException(source.toString(), target.toString(), obstacle);
+    }
+    moveAcross(replace);
   }
 
   private void rename(boolean replace, boolean atomic) throws IOException {

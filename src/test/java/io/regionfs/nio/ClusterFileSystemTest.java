@@ -15,6 +15,7 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.ClosedFileSystemException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
@@ -75,6 +76,23 @@ class ClusterFileSystemTest {
     }
     Files.move(there, two.getPath("/moved"));
     assertThat(here).doesNotExist();
+  }
+
+  @Test
+  void whatCannotBeRenamedIntoAQuotaIsCopiedAndDeleted() throws IOException {
+    cluster.limit(Files.createDirectory(one.getPath("/limited")), 10);
+    Path file = Files.writeString(one.getPath("/file"), "new");
+    Path link = Files.createLink(one.getPath("/link"), file);
+    Path target = Files.writeString(one.getPath("/limited/file"), "old");
+    assertThatThrownBy(() -> Files.move(file, target, ATOMIC_MOVE))
+        .isInstanceOf(AtomicMoveNotSupportedException.class);
+    assertThatThrownBy(() -> Files.move(file, target))
+        .isInstanceOf(FileAlreadyExistsException.class);
+    assertThat(target).hasContent("old");
+    Files.move(file, target, StandardCopyOption.REPLACE_EXISTING);
+    assertThat(file).doesNotExist();
+    assertThat(target).hasContent("new");
+    assertThat(link).hasContent("new");
   }
 
   @Test

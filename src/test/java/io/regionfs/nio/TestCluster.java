@@ -6,6 +6,8 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.FsOptions;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fs.TestService;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.QuotaLimits;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Credentials;
@@ -16,6 +18,8 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -109,6 +113,12 @@ final class TestCluster implements AutoCloseable {
     public void close() {
       atEnd.run();
     }
+  }
+
+  /** Gives a directory a quota of files. */
+  void limit(Path directory, long files) throws IOException {
+    InodeId inode = new InodeId((long) Files.getAttribute(directory, "unix:ino"));
+    ((MetadataClient) service.metadata(1)).setQuota(new QuotaLimits(inode, 0, files, null));
   }
 
   /** A program on host 1 or 2 that runs as this user, without capabilities. */
