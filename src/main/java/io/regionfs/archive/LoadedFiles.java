@@ -2,7 +2,6 @@ package io.regionfs.archive;
 
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -33,11 +32,12 @@ record LoadedFiles(TarReader reader, Progress progress) {
   }
 
   private void makeFile(ArchivedFile file, int parent, String name) throws IOException {
-    int flags = FilesAt.O_WRONLY | LibC.O_CREAT | FilesAt.O_EXCL | FilesAt.O_NOFOLLOW;
-    int descriptor = FilesAt.open(parent, name, flags, NEW_FILE);
+    NewFile out = new NewFile(parent, name);
     boolean complete = false;
     try {
-      fillAndClose(file, descriptor);
+      try (out) {
+        fill(file, out);
+      }
       complete = true;
     } finally {
       if (!complete) {
@@ -56,41 +56,23 @@ record LoadedFiles(TarReader reader, Progress progress) {
     }
   }
 
-  private void fillAndClose(ArchivedFile file, int descriptor) throws IOException {
-    int closed;
-    try {
-      long end = 0;
-      for (Segment segment : file.segments()) {
-        write(descriptor, segment);
-        end = segment.offset() + segment.length();
-      }
-      if (end < file.size() && LibC.INSTANCE.ftruncate(descriptor, file.size()) < 0) {
-        throw FilesAt.failure();
-      }
-    } finally {
-      closed = LibC.INSTANCE.close(descriptor);
+  private void fill(ArchivedFile file, NewFile out) throws IOException {
+    long end = 0;
+    for (Segment segment : file.segments()) {
+      write(out, segment);
+      end = segment.offset() + segment.length();
     }
-    if (closed < 0) {
-      throw FilesAt.failure();
+    if (end < file.size()) {
+      out.extend(file.size());
     }
   }
 
-  private void write(int descriptor, Segment segment) throws IOException {
+  private void write(NewFile out, Segment segment) throws IOException {
     long done = 0;
     while (done < segment.length()) {
       ByteBuffer bytes = reader.data(segment.length() - done);
-      long address = Memory.addressOf(bytes);
       int length = bytes.remaining();
-      int written = 0;
-      while (written < length) {
-        long count =
-            LibC.INSTANCE.pwrite(
-                descriptor, address + written, length - written, segment.offset() + done + written);
-        if (count < 0) {
-          throw FilesAt.failure();
-        }
-        written += (int) count;
-      }
+      out.write(Memory.addressOf(bytes), length, segment.offset() + done);
       done += length;
       progress.bytes(length);
     }

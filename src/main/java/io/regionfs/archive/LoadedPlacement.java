@@ -70,6 +70,19 @@ final class LoadedPlacement {
     return placement;
   }
 
+  /** Whether a loaded file was striped when it was saved, and is not striped alike now. */
+  static boolean lacksStripes(ArchivedFile file, int directory, String name) {
+    String stripes = file.stripes();
+    if (stripes == null || stripes.equals(NO_STRIPES)) {
+      return false;
+    }
+    try {
+      return !stripes.equals(PlacementAttributes.stripesOf(directory, name));
+    } catch (SystemCallException e) {
+      return false; // its mode forbids reading attributes
+    }
+  }
+
   private Map<String, String> ofParent(List<String> names) {
     return directories.isEmpty()
         ? Map.of()

@@ -3,22 +3,30 @@ package io.regionfs.archive;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Opens the directories in which an archive's files are made, one below the other and never through
- * a symlink. So nothing is reached outside of the first. Keeps those of the last file open, because
- * the next one is mostly beside it.
+ * a symlink. So nothing is reached outside of the first. Keeps the nearest ones of the last file
+ * open, because the next one is mostly beside it.
  */
 final class Parents implements AutoCloseable {
   private static final int NEW_MODE = 0755;
 
-  private final int root;
-  private final List<Opened> opened = new ArrayList<>();
+  /** A tree may have more levels than a process has descriptors. */
+  private static final int MOST_OPEN = 16;
 
-  private record Opened(String name, int descriptor) {}
+  private final int root;
+
+  /** The names that lead to the last directory. */
+  private final List<String> path = new ArrayList<>();
+
+  /** The descriptors of the last directories of {@link #path}; empty only if that is empty. */
+  private final Deque<Integer> opened = new ArrayDeque<>();
 
   /**
    * @param root the directory; the caller closes it
@@ -37,13 +45,13 @@ final class Parents implements AutoCloseable {
    */
   @Nullable Integer of(List<String> names, boolean make) throws SystemCallException {
     int same = 0;
-    while (same < opened.size()
+    while (same < path.size()
         && same < names.size() - 1
-        && opened.get(same).name.equals(names.get(same))) {
+        && path.get(same).equals(names.get(same))) {
       same++;
     }
     closeAfter(same);
-    for (String name : names.subList(same, Math.max(same, names.size() - 1))) {
+    for (String name : names.subList(path.size(), Math.max(0, names.size() - 1))) {
       int above = last();
       int flags = FilesAt.O_PATH | FilesAt.O_NOFOLLOW | LibC.O_DIRECTORY;
       if (FilesAt.statIfThere(above, name) == null) {
@@ -52,18 +60,27 @@ final class Parents implements AutoCloseable {
         }
         FilesAt.makeDirectory(above, name, NEW_MODE);
       }
-      opened.add(new Opened(name, FilesAt.open(above, name, flags, 0)));
+      opened.addLast(FilesAt.open(above, name, flags, 0));
+      path.add(name);
+      if (opened.size() > MOST_OPEN) {
+        LibC.INSTANCE.close(opened.removeFirst());
+      }
     }
     return last();
   }
 
   private int last() {
-    return opened.isEmpty() ? root : opened.get(opened.size() - 1).descriptor;
+    return opened.isEmpty() ? root : opened.getLast();
   }
 
+  /** Goes up to this depth, or to the first directory if the one at this depth is not open. */
   private void closeAfter(int count) {
-    while (opened.size() > count) {
-      LibC.INSTANCE.close(opened.remove(opened.size() - 1).descriptor);
+    while (path.size() > count && !opened.isEmpty()) {
+      LibC.INSTANCE.close(opened.removeLast());
+      path.remove(path.size() - 1);
+    }
+    if (opened.isEmpty()) {
+      path.clear();
     }
   }
 

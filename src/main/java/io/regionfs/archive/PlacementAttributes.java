@@ -1,6 +1,9 @@
 package io.regionfs.archive;
 
 import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.SystemCallException;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -39,6 +42,12 @@ final class PlacementAttributes {
 
   static List<String> ofDirectories() {
     return OF_DIRECTORIES;
+  }
+
+  /** The stripes of a file, as a directory asks for them. Null if it has none. */
+  static @Nullable String stripesOf(int directory, String path) throws SystemCallException {
+    byte[] value = FilesAt.xattr(directory, path, STRIPE);
+    return value == null ? null : asWish(new String(value, StandardCharsets.ISO_8859_1));
   }
 
   /** A file gives the length of its stripes in KiB, with more digits than a directory accepts. */

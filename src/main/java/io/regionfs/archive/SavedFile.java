@@ -62,14 +62,7 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
         stat.accessed(),
         stat.modified(),
         xattrs(at.directory(), at.path(), stat),
-        stat.isFile() ? stripes(at) : null);
-  }
-
-  private static @Nullable String stripes(DeepPath file) throws SystemCallException {
-    byte[] value = FilesAt.xattr(file.directory(), file.path(), PlacementAttributes.STRIPE);
-    return value == null
-        ? null
-        : PlacementAttributes.asWish(new String(value, StandardCharsets.ISO_8859_1));
+        stat.isFile() ? PlacementAttributes.stripesOf(at.directory(), at.path()) : null);
   }
 
   private static Map<String, byte[]> xattrs(int root, String name, FileStat stat)

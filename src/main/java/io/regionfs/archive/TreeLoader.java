@@ -6,22 +6,28 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Loads an archive into a directory. Directories get their attributes last, because making files in
  * them changes their times, and may need rights that they do not give. A file that replaces another
- * is made under a temporary name, so the old one stays until the new one is complete.
+ * is made under a temporary name, so the old one stays until the new one is complete. Of several
+ * members with one name, as {@code tar -r} appends them, the last one counts.
  */
 public final class TreeLoader implements AutoCloseable {
   private static final int ENOSPC = 28;
   private static final int EDQUOT = 122;
   private static final int MINE = 0700;
+  private static final String OTHER_STRIPES =
+      "it is not striped as it was: stripes need a RegionFS directory without copies or a quota of"
+          + " memory, and enough hosts";
 
   private final int root;
   private final Parents parents;
@@ -29,7 +35,12 @@ public final class TreeLoader implements AutoCloseable {
   private final Progress progress;
   private final Attributes attributes = new Attributes();
   private final LoadedPlacement placement;
-  private final Deque<ArchivedFile> directories = new ArrayDeque<>();
+
+  /** The last member of each directory, by path. A directory sorts before all that is below it. */
+  private final NavigableMap<String, ArchivedFile> directories = new TreeMap<>();
+
+  /** The paths that this load has made. A later member replaces these without being told to. */
+  private final Set<String> made = new HashSet<>();
 
   /** Of the last file that needed one; the next one often needs the same. */
   private @Nullable StagingDirectory staging;
@@ -135,10 +146,12 @@ public final class TreeLoader implements AutoCloseable {
       return;
     }
     FileStat old = FilesAt.statIfThere(parent, last(names));
+    String path = String.join("/", names);
     if (old != null && old.isDirectory()) {
-      throw new IllegalArgumentException("a directory of this name is there");
+      removeOwnDirectory(path, parent, last(names));
+      old = null;
     }
-    if (old != null && !overwrite) {
+    if (old != null && !mayReplace(path)) {
       throw new IllegalArgumentException("it is there already: --overwrite replaces it");
     }
     if (file.sameAs() != null) {
@@ -146,7 +159,22 @@ public final class TreeLoader implements AutoCloseable {
     } else {
       make(file, names, old != null, files);
     }
+    made.add(path);
     progress.file();
+  }
+
+  private boolean mayReplace(String path) {
+    return overwrite || made.contains(path);
+  }
+
+  /** Only an empty directory of an earlier member gives way to a file. */
+  private void removeOwnDirectory(String path, int parent, String name) throws SystemCallException {
+    if (!made.contains(path)) {
+      throw new IllegalArgumentException("a directory of this name is there");
+    }
+    FilesAt.remove(parent, name, true);
+    made.remove(path);
+    directories.remove(path);
   }
 
   private void make(ArchivedFile file, List<String> names, boolean replace, LoadedFiles files)
@@ -157,6 +185,9 @@ public final class TreeLoader implements AutoCloseable {
     String name = replace ? FileNames.temporary() : last(names);
     files.make(file, directory, name);
     report(file, attributes.apply(file, directory, name));
+    if (file.isFile() && LoadedPlacement.lacksStripes(file, directory, name)) {
+      progress.warning(file.name(), OTHER_STRIPES);
+    }
     if (replace || directory != parent) {
       try {
         FilesAt.rename(directory, name, parent, last(names), replace);
@@ -207,9 +238,10 @@ public final class TreeLoader implements AutoCloseable {
   private void makeDirectory(ArchivedFile file, int parent, List<String> names)
       throws SystemCallException {
     String name = last(names);
+    String path = String.join("/", names);
     FileStat old = FilesAt.statIfThere(parent, name);
     if (old != null && !old.isDirectory()) {
-      if (!overwrite) {
+      if (!mayReplace(path)) {
         throw new IllegalArgumentException("a file of this name is there");
       }
       FilesAt.remove(parent, name, false);
@@ -217,11 +249,12 @@ public final class TreeLoader implements AutoCloseable {
     }
     if (old == null) {
       FilesAt.makeDirectory(parent, name, MINE);
+      made.add(path);
     } else {
       attributes.noteExisting(parent, name);
     }
     report(file, Attributes.place(placement.ofDirectory(file, names), parent, name));
-    directories.push(file);
+    directories.put(path, file);
     progress.file();
   }
 
@@ -264,7 +297,7 @@ public final class TreeLoader implements AutoCloseable {
 
   private void finishDirectories() {
     while (!directories.isEmpty()) {
-      ArchivedFile directory = directories.pop();
+      ArchivedFile directory = directories.pollLastEntry().getValue();
       try {
         List<String> names = FileNames.of(directory.name());
         Integer parent = parentIfThere(names);

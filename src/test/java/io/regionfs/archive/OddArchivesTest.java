@@ -10,6 +10,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
@@ -61,8 +62,12 @@ class OddArchivesTest {
   }
 
   private void load(byte[] bytes, ArchiveSource source) throws IOException {
+    load(bytes, source, true);
+  }
+
+  private void load(byte[] bytes, ArchiveSource source, boolean overwrite) throws IOException {
     Path file = Files.write(top.resolve("archive"), bytes);
-    try (TreeLoader loader = new TreeLoader(target.toString(), true, progress);
+    try (TreeLoader loader = new TreeLoader(target.toString(), overwrite, progress);
         FileChannel in = FileChannel.open(file)) {
       loader.load(in, source);
     }
@@ -85,6 +90,87 @@ class OddArchivesTest {
 
   private List<String> reasons() {
     return progress.problems().stream().map(Progress.Problem::reason).toList();
+  }
+
+  @Test
+  void theLastMemberOfANameCounts() throws IOException {
+    Files.writeString(target.resolve("foreign"), "mine");
+    Files.createDirectory(target.resolve("foreign-directory"));
+    extended("mtime", "1000");
+    header('5', "directory/", 0);
+    member('0', "file", "old".getBytes(ISO_8859_1));
+    file("was-file");
+    header('5', "was-directory/", 0);
+    file("foreign");
+    extended("mtime", "2000");
+    header('5', "./directory/", 0);
+    file("./file");
+    header('5', "was-file/", 0);
+    extended("mtime", "3000");
+    file("was-directory");
+    file("foreign");
+    header('5', "foreign-directory/", 0);
+    file("foreign-directory");
+    zeros(2);
+    load(archive.toByteArray(), ArchiveSource.PIPE, false);
+    assertThat(progress.problems())
+        .map(Progress.Problem::file)
+        .containsExactly("foreign", "foreign", "foreign-directory");
+    assertThat(target.resolve("foreign")).hasContent("mine");
+    assertThat(target.resolve("file")).hasContent("new");
+    assertThat(target.resolve("was-file")).isDirectory();
+    assertThat(target.resolve("was-directory")).hasContent("new");
+    assertThat(Files.getLastModifiedTime(target.resolve("directory")).toMillis())
+        .isEqualTo(2_000_000);
+    assertThat(Files.getLastModifiedTime(target.resolve("was-directory")).toMillis())
+        .isEqualTo(3_000_000);
+  }
+
+  @Test
+  void stripesThatAFileDoesNotGetAreAWarning() throws IOException {
+    extended("comment", "regionfs.stripe=none");
+    file("plain");
+    extended("comment", "regionfs.stripe=2x64K");
+    file("striped");
+    endAndLoad();
+    assertThat(target.resolve("striped")).hasContent("new");
+    assertThat(progress.warnings())
+        .filteredOn(warning -> warning.reason().contains("not striped"))
+        .map(warning -> warning.file() + " " + warning.files())
+        .containsExactly("striped 1");
+  }
+
+  @Test
+  void aDeepTreeNeedsFewDescriptors() throws IOException {
+    for (int depth = 100; depth >= 0; depth--) {
+      extended("path", "d/".repeat(depth) + "f");
+      file("f");
+    }
+    endAndLoad();
+    assertThat(reasons()).isEmpty();
+    for (int depth = 100; depth >= 0; depth--) {
+      assertThat(target.resolve("d/".repeat(depth) + "f")).hasContent("new");
+    }
+    int root = FilesAt.openDirectory(target.toString());
+    try (Parents parents = new Parents(root)) {
+      assertThat(parents.of(FileNames.of("d/".repeat(100) + "f"), false)).isNotNull();
+      assertThat(descriptorsIn(target.toRealPath())).isBetween(2, 20);
+    } finally {
+      LibC.INSTANCE.close(root);
+    }
+  }
+
+  private static int descriptorsIn(Path directory) throws IOException {
+    Path descriptors = Path.of("/proc/self/fd");
+    int count = 0;
+    for (String name : names(descriptors)) {
+      try {
+        count += Files.readSymbolicLink(descriptors.resolve(name)).startsWith(directory) ? 1 : 0;
+      } catch (NoSuchFileException e) {
+        // closed since it was listed
+      }
+    }
+    return count;
   }
 
   @Test

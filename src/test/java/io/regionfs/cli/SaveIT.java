@@ -34,6 +34,21 @@ class SaveIT {
     return cluster.shell.run("sh", "-c", list, "sh", mount.resolve("placed")).succeeded().out();
   }
 
+  /** The second file begins at the host that loads, by passthrough, and does not fit there. */
+  @Test
+  void aLoadGoesOnAtAnotherHostWhenItsOwnIsFull(@TempDir Path directory) throws Exception {
+    String make =
+        "cd \"$1\"; for f in 1 2; do head -c 9M /dev/urandom > $f; done; tar -cf a.tar 1 2";
+    try (ClusterFixture cluster = ClusterFixture.withMemory(2, "16M")) {
+      cluster.shell.run("sh", "-ec", make, "sh", directory).succeeded();
+      cluster.shell.regionfs("load", directory.resolve("a.tar"), cluster.mnt(1)).succeeded();
+      for (String name : List.of("1", "2")) {
+        assertThat(Files.mismatch(cluster.mnt(2).resolve(name), directory.resolve(name)))
+            .isEqualTo(-1);
+      }
+    }
+  }
+
   @Test
   void aClusterComesBackFromItsArchive(@TempDir Path directory) throws Exception {
     Path archive = directory.resolve("all.tar");
@@ -69,7 +84,8 @@ class SaveIT {
     }
     try (ClusterFixture cluster = new ClusterFixture(2)) {
       Path two = cluster.mnt(2);
-      cluster.shell.regionfs("load", archive, two).succeeded();
+      assertThat(cluster.shell.regionfs("load", archive, two).succeeded().err())
+          .doesNotContain("not striped");
       assertThat(SampleTree.describe(cluster.mnt(1).resolve("tree"))).isEqualTo(before);
       assertThat(
               cluster

@@ -1,0 +1,97 @@
+package io.regionfs.archive;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.SystemCallException;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.function.LongSupplier;
+
+/**
+ * A regular file that a load has made and is writing.
+ *
+ * <p>A file that is written by passthrough cannot move, so it gets ENOSPC when its home is full
+ * although other hosts have room. Once it is closed and opened again, the node serves it and moves
+ * it. The kernel tells the node of a close asynchronously, so this may take several attempts.
+ */
+final class NewFile implements AutoCloseable {
+  private static final int ENOSPC = 28;
+  private static final int MODE = 0600;
+  private static final int FLAGS = FilesAt.O_WRONLY | FilesAt.O_NOFOLLOW;
+  private static final int CLOSED = -1;
+
+  /** Between closing and opening. A filesystem that is really full fails after their sum. */
+  private static final long[] PAUSES_MILLIS = {10, 100, 500, 2000};
+
+  private final int directory;
+  private final String name;
+  private int descriptor;
+
+  /** The name must be free. The caller closes the directory, after this. */
+  NewFile(int directory, String name) throws SystemCallException {
+    this.directory = directory;
+    this.name = name;
+    this.descriptor = FilesAt.open(directory, name, FLAGS | LibC.O_CREAT | FilesAt.O_EXCL, MODE);
+  }
+
+  void write(long address, int length, long offset) throws IOException {
+    long written = 0;
+    while (written < length) {
+      long done = written;
+      written +=
+          withRoom(
+              () -> LibC.INSTANCE.pwrite(descriptor, address + done, length - done, offset + done));
+    }
+  }
+
+  void extend(long size) throws IOException {
+    withRoom(() -> LibC.INSTANCE.ftruncate(descriptor, size));
+  }
+
+  /** Returns the result of a system call, unless that is negative. */
+  @CanIgnoreReturnValue
+  private long withRoom(LongSupplier call) throws IOException {
+    for (int attempt = 0; ; attempt++) {
+      long result = call.getAsLong();
+      if (result >= 0) {
+        return result;
+      }
+      SystemCallException failure = FilesAt.failure();
+      if (failure.errno() != ENOSPC
+          || attempt == PAUSES_MILLIS.length
+          || !reopen(PAUSES_MILLIS[attempt])) {
+        throw failure;
+      }
+    }
+  }
+
+  /** False if the name no longer leads to this file. */
+  private boolean reopen(long pauseMillis) throws IOException {
+    FileStat before = FilesAt.stat(descriptor, "");
+    close();
+    try {
+      Thread.sleep(pauseMillis);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted while waiting for room");
+    }
+    try {
+      descriptor = FilesAt.open(directory, name, FLAGS | LibC.O_NONBLOCK, 0);
+    } catch (SystemCallException e) {
+      return false;
+    }
+    FileStat now = FilesAt.stat(descriptor, "");
+    return now.isFile() && now.inode() == before.inode() && now.filesystem() == before.filesystem();
+  }
+
+  @Override
+  public void close() throws SystemCallException {
+    int open = descriptor;
+    descriptor = CLOSED;
+    if (open != CLOSED && LibC.INSTANCE.close(open) < 0) {
+      throw FilesAt.failure();
+    }
+  }
+}
