@@ -171,6 +171,8 @@ class DrainIT extends SharedCluster {
     Shell.await(
         "it knows how full all are",
         () -> cluster.counter(host, "capacity", "clusterUsedBytes") == mebibytes << 20);
+    // Status asks the service. Copies are placed by a list of hosts that is cached for a second.
+    Thread.sleep(1_100);
   }
 
   @Test
