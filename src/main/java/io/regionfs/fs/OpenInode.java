@@ -40,7 +40,6 @@ final class OpenInode {
   private final PrivilegeRemoval privileges;
   private final AccessTime accessTime;
   private final InodePages pages;
-  private final SmallFiles.Copy copy;
 
   @GuardedBy("lock")
   private int opens;
@@ -55,7 +54,6 @@ final class OpenInode {
    * @param policy says whether the file may be passed through to the kernel
    * @param keeper keeps the twins of mapped pages within their memory
    * @param accessTime of the file
-   * @param copy the file's copy here, if it is small
    * @param ending called with the inode before each call that ends an open or a write session
    */
   OpenInode(
@@ -66,11 +64,9 @@ final class OpenInode {
       PassthroughPolicy policy,
       TwinEvictor keeper,
       AccessTime accessTime,
-      SmallFiles.Copy copy,
       Consumer<InodeId> ending) {
     this.id = id;
     this.accessTime = accessTime;
-    this.copy = copy;
     this.pages = new InodePages(id, keeper);
     this.lingering = lingering;
     this.privileges = new PrivilegeRemoval(id, metadata);
@@ -128,25 +124,6 @@ final class OpenInode {
       }
       count(write);
       return true;
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  /**
-   * The service has opened the inode for this node, although no program has opened it. The caller
-   * then lets the inode linger, or calls {@link #settle}.
-   *
-   * @param told the attributes in the service's answer; null: it may count an open, or not
-   * @return false if this entry has been retired: the caller has to use a new one
-   */
-  boolean openedAhead(@Nullable Attributes told) {
-    lock.lock();
-    try {
-      if (!retired) {
-        atService.beginAhead(told);
-      }
-      return !retired;
     } finally {
       lock.unlock();
     }
@@ -271,9 +248,6 @@ final class OpenInode {
     lock.lock();
     try {
       retired |= opens == 0 && !atService.mayBeOpen() && !atService.mayBeInSession();
-      if (retired) {
-        copy.drop();
-      }
       return retired;
     } finally {
       lock.unlock();
@@ -387,11 +361,6 @@ final class OpenInode {
       failure.addSuppressed(e);
     }
     return failure;
-  }
-
-  /** A copy of the file, if it is small and its home is another host. */
-  SmallFiles.Copy copy() {
-    return copy;
   }
 
   /** The pages that the kernel keeps for mappings. */

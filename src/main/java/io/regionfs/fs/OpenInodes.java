@@ -5,7 +5,6 @@ import io.regionfs.data.Regions;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
 import io.regionfs.meta.Metadata;
-import io.regionfs.meta.Metadata.DirectoryPage;
 import io.regionfs.meta.Metadata.Removal;
 import io.regionfs.meta.NewInode;
 import io.regionfs.model.Attributes;
@@ -13,7 +12,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -36,8 +34,6 @@ final class OpenInodes implements AutoCloseable {
   private final ConcurrentHashMap<InodeId, OpenInode> table = new ConcurrentHashMap<>();
   private final Set<Creation> creations = ConcurrentHashMap.newKeySet();
   private final LingeringOpens lingering;
-  private final OpenAhead ahead = new OpenAhead();
-  private final SmallFiles smallFiles;
   private final PassthroughPolicy policy;
   private final TwinEvictor keeper;
   private final CloseQueue closeQueue;
@@ -75,16 +71,12 @@ final class OpenInodes implements AutoCloseable {
     this.metadata = metadata;
     this.regions = regions;
     this.lingering = lingering;
-    this.smallFiles = new SmallFiles(metadata, regions);
     this.closeQueue = new CloseQueue(metadata, regions, lingering, this::removeIfUnused);
   }
 
   /** Opens a file. EISDIR or ELOOP if the inode is not a file. */
   @MustBeClosed
   Hold open(InodeId id, boolean write) {
-    if (!write && !table.containsKey(id)) {
-      openTogether(ahead.missed(id));
-    }
     while (true) {
       OpenInode inode = table.computeIfAbsent(id, this::entry);
       boolean opened;
@@ -99,57 +91,6 @@ final class OpenInodes implements AutoCloseable {
       }
       table.remove(id, inode);
     }
-  }
-
-  /** Opens files for programs that will probably read them. They linger until then. */
-  private void openTogether(List<InodeId> files) {
-    if (files.size() < 2) {
-      return;
-    }
-    List<InodeId> wanted =
-        files.stream().filter(id -> !table.containsKey(id) && lingering.isLeased(id)).toList();
-    if (wanted.size() < 2) {
-      return;
-    }
-    Creation opening = new Creation();
-    creations.add(opening);
-    try {
-      List<SmallFiles.Wanted> opened = new ArrayList<>();
-      for (Attributes file : metadata.openAll(wanted)) {
-        boolean ended = opening.closedMeanwhile(file.inode());
-        OpenInode inode = openedAhead(file.inode(), ended ? null : file);
-        opened.add(new SmallFiles.Wanted(inode.copy(), file));
-      }
-      smallFiles.fetch(opened);
-    } catch (FsException e) {
-      LOG.debug("{} files are opened one by one: {}", wanted.size(), e.getMessage());
-      if (ServiceOpenState.outcomeUnknown(e)) {
-        for (InodeId id : wanted) {
-          OpenInode unused = openedAhead(id, null);
-        }
-      }
-    } finally {
-      creations.remove(opening);
-    }
-  }
-
-  /**
-   * @param told the attributes in the service's answer; null: the service may count an open, or not
-   */
-  private OpenInode openedAhead(InodeId id, @Nullable Attributes told) {
-    OpenInode inode;
-    do {
-      inode = table.computeIfAbsent(id, this::entry);
-    } while (!inode.openedAhead(told) && table.remove(id, inode));
-    if (told == null || closed || !closeQueue.linger(inode)) {
-      closeQueue.settle(inode);
-    }
-    return inode;
-  }
-
-  /** A directory was listed. */
-  void listed(DirectoryPage page) {
-    ahead.listed(page);
   }
 
   /** Keeps the inode open for a second. */
@@ -253,7 +194,6 @@ final class OpenInodes implements AutoCloseable {
     OpenInode inode = table.get(id);
     if (inode != null) {
       inode.accessTime().changed();
-      inode.copy().drop();
     }
     closeQueue.forget(id);
   }
@@ -292,7 +232,6 @@ final class OpenInodes implements AutoCloseable {
     for (OpenInode inode : table.values()) {
       inode.privileges().forget();
       inode.accessTime().changed();
-      inode.copy().drop();
     }
     closeQueue.forgetAll();
   }
@@ -337,7 +276,6 @@ final class OpenInodes implements AutoCloseable {
         policy,
         keeper,
         new AccessTime(accessTimes),
-        smallFiles.new Copy(id),
         this::noteClosing);
   }
 
@@ -428,10 +366,9 @@ final class OpenInodes implements AutoCloseable {
   }
 
   /**
-   * A creation in progress, or an open of several files ({@link #openTogether}). The service counts
-   * an inode as open by this node before the table has an entry for it. Meanwhile, another thread
-   * may look the inode up, open it and close it. That close ends the node's open at the service, so
-   * the file has to be opened again.
+   * A creation in progress. The service counts an inode as open by this node before the table has
+   * an entry for it. Meanwhile, another thread may look the inode up, open it and close it. That
+   * close ends the node's open at the service, so the file has to be opened again.
    */
   private static final class Creation {
     private final Set<InodeId> closing = ConcurrentHashMap.newKeySet();

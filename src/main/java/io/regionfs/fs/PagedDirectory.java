@@ -7,7 +7,6 @@ import io.regionfs.meta.Metadata.Entry;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import java.nio.charset.StandardCharsets;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,25 +35,16 @@ final class PagedDirectory implements OpenDirectory {
   @GuardedBy("lock")
   private boolean unread = true;
 
-  private final Consumer<DirectoryPage> listed;
-
-  private PagedDirectory(
-      Metadata metadata, InodeId directory, Page first, Consumer<DirectoryPage> listed) {
+  private PagedDirectory(Metadata metadata, InodeId directory, Page first) {
     this.metadata = metadata;
     this.directory = directory;
     this.kept = first;
-    this.listed = listed;
   }
 
-  /**
-   * ENOENT, ENOTDIR.
-   *
-   * @param listed is told of each page that a program reads
-   */
-  static PagedDirectory open(Metadata metadata, InodeId directory, Consumer<DirectoryPage> listed) {
+  /** ENOENT, ENOTDIR. */
+  static PagedDirectory open(Metadata metadata, InodeId directory) {
     Page first = new Page(0, metadata.list(directory, 0));
-    listed.accept(first.page);
-    return new PagedDirectory(metadata, directory, first, listed);
+    return new PagedDirectory(metadata, directory, first);
   }
 
   @Override
@@ -108,7 +98,6 @@ final class PagedDirectory implements OpenDirectory {
       }
     }
     Page fetched = new Page(position, metadata.list(directory, position));
-    listed.accept(fetched.page);
     synchronized (lock) {
       kept = fetched;
     }

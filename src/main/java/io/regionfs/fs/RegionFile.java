@@ -54,12 +54,6 @@ final class RegionFile implements OpenFile {
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
     checkRead(offset, length);
-    byte[] copy = hold.inode().isAttached() ? null : hold.inode().copy().get();
-    if (copy != null) {
-      hold.inode().requireUsable();
-      SmallFiles.read(copy, offset, length, staging, sink);
-      return;
-    }
     Region region = regionIfWritten();
     if (region == null) {
       sink.accept(staging.address(), 0);

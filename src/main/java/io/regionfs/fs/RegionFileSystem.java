@@ -347,7 +347,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public OpenDirectory openDirectory(InodeId directory) {
     try {
-      return PagedDirectory.open(metadata, directory, inodes::listed);
+      return PagedDirectory.open(metadata, directory);
     } catch (FsException e) {
       if (directories.removed(directory, e) == null) {
         throw e;

@@ -126,20 +126,6 @@ final class ServiceOpenState {
   }
 
   /**
-   * The service has opened the inode for reading, with others.
-   *
-   * @param told the attributes in the service's answer; null: it may count an open, or not
-   */
-  void beginAhead(@Nullable Attributes told) {
-    if (told == null) {
-      open = open == Standing.HELD ? Standing.HELD : Standing.UNKNOWN;
-    } else if (open != Standing.HELD) {
-      open = Standing.HELD;
-      region.learn(told);
-    }
-  }
-
-  /**
    * Opens the inode again, because the service may have forgotten this node's open. If the inode no
    * longer exists, it is lost from now on ({@link OpenRegion#isLost}).
    */

@@ -12,9 +12,7 @@ import io.regionfs.rpc.local.LocalTransport;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
 import java.util.function.BooleanSupplier;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -161,52 +159,6 @@ class LingeringOpensTest {
     await(() -> opens.size() == 0);
     assertThat(watched.trap).hasValue(null);
     assertThat(watched.isOpen(inode) || watched.isOpen(second)).isFalse();
-  }
-
-  private List<InodeId> makeListed(OpenInodes opens, int count) {
-    List<InodeId> all =
-        IntStream.range(0, count).mapToObj(i -> files.make("f" + i, "text")).toList();
-    opens.listed(service.metadata(1).list(InodeId.ROOT, 0));
-    return all;
-  }
-
-  @Test
-  void theFilesOfAListingAreOpenedTogether() {
-    OpenInodes opens = lingering(LONG, 100);
-    List<InodeId> all = makeListed(opens, 20);
-    read(opens, all.get(0));
-    assertThat(watched.isOpen(all.get(1))).as("one may be all that is read").isFalse();
-    read(opens, all.get(1));
-    assertThat(all.subList(1, 9)).allMatch(watched::isOpen);
-    noCallsOf("open");
-    files.unlink("f8");
-    for (InodeId file : all.subList(2, 20)) {
-      read(opens, file);
-    }
-    assertThat(regions.has(all.get(8))).isTrue();
-    watched.trap.set(null);
-    opens.forgetAll();
-    await(() -> opens.size() == 0);
-    assertThat(all).noneMatch(watched::isOpen);
-    assertThat(regions.has(all.get(8))).isFalse();
-  }
-
-  @Test
-  void whatWasPerhapsOpenedTogetherIsClosed() {
-    OpenInodes opens = lingering(LONG, 100);
-    List<InodeId> all = makeListed(opens, 5);
-    read(opens, all.get(0));
-    watched.trap.set(
-        new Trap(
-            "openAll",
-            true,
-            () -> {
-              throw new FsException(Errno.ETIMEDOUT, "by the test");
-            }));
-    read(opens, all.get(1));
-    assertThat(all.subList(2, 5)).noneMatch(watched::isOpen);
-    files.unlink("f4");
-    assertThat(regions.has(all.get(4))).isFalse();
   }
 
   @Test

@@ -45,7 +45,7 @@ class PagedDirectoryTest {
   }
 
   private PagedDirectory open() {
-    return PagedDirectory.open(metadata, DIRECTORY, page -> {});
+    return PagedDirectory.open(metadata, DIRECTORY);
   }
 
   private void add(int... cookies) {
