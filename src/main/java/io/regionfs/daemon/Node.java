@@ -242,7 +242,7 @@ public final class Node implements ServingProcess {
     lifetimes.add("last calls", () -> metadata.giveUpAfter(LAST_CALLS));
     lifetimes.add("last allowances", () -> lent.giveUpAfter(LAST_CALLS));
     fileSystem.resumeExports();
-    fileSystem.resumeOpens(lent.stillUsed(), lent::isUsedByKernel);
+    fileSystem.resumeOpens(lent.stillUsed());
     RunningMounts.Entry entry = entry(running, directory);
     NodeMetrics metrics = new NodeMetrics(registry);
     metrics.observe(name, joined);

@@ -259,6 +259,11 @@ public final class FollowingRegions implements Regions {
   }
 
   @Override
+  public boolean isUsedByKernel(InodeId inode) {
+    return regions.isUsedByKernel(inode);
+  }
+
+  @Override
   public boolean hasRoomToGrow() {
     return regions.hasRoomToGrow();
   }

@@ -85,6 +85,11 @@ public interface Regions extends AutoCloseable {
     return true;
   }
 
+  /** Whether any program of this host has the file open or mapped by passthrough. */
+  default boolean isUsedByKernel(InodeId inode) {
+    return false;
+  }
+
   /** Whether this host lends memory and has enough left for a new file. */
   default boolean hasRoom() {
     return true;

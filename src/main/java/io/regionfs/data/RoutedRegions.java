@@ -69,6 +69,11 @@ public final class RoutedRegions implements Regions {
   }
 
   @Override
+  public boolean isUsedByKernel(InodeId inode) {
+    return local.isUsedByKernel(inode);
+  }
+
+  @Override
   public boolean hasRoomToGrow() {
     return local.hasRoomToGrow();
   }

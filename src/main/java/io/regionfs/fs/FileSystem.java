@@ -126,7 +126,8 @@ public interface FileSystem {
    *
    * <p>If the kernel refuses such a file while it is being opened, this is called again with false.
    * From then on, no further inode may be passed through. Files that are open stay as they are, and
-   * their {@link OpenFile} serves them.
+   * their {@link OpenFile} serves them. It is also called with false when the mount has ended,
+   * before the files are closed that programs still have open.
    */
   default void passThroughUsable(boolean usable) {}
 

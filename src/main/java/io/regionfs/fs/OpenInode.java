@@ -167,6 +167,24 @@ final class OpenInode {
     }
   }
 
+  /**
+   * Whether the inode has more than one local open, or else what the probe says. No open begins
+   * during the probe: the kernel would fail an O_NONBLOCK open of a backing file that is probed.
+   */
+  boolean hasOtherOpensOr(Predicate<InodeId> probe) {
+    lock.lock();
+    try {
+      return opens > 1 || probe.test(id);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** See {@link OpenRegion#leaveUnsettled}. */
+  void leaveUnsettled() {
+    region.leaveUnsettled();
+  }
+
   /** Ends all local opens at once, then does the same as {@link #settle}. */
   Removal releaseAll() {
     lock.lock();

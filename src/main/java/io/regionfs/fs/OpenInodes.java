@@ -37,6 +37,7 @@ final class OpenInodes implements AutoCloseable {
   private final PassthroughPolicy policy;
   private final TwinEvictor keeper;
   private final CloseQueue closeQueue;
+  private final SurvivingOpens survivors;
   private final boolean accessTimes;
   private volatile boolean closed;
 
@@ -70,6 +71,7 @@ final class OpenInodes implements AutoCloseable {
     this.keeper = keeper;
     this.metadata = metadata;
     this.regions = regions;
+    this.survivors = new SurvivingOpens(regions, inode -> release(inode, true));
     this.lingering = lingering;
     this.closeQueue = new CloseQueue(metadata, regions, lingering, this::removeIfUnused);
   }
@@ -98,6 +100,23 @@ final class OpenInodes implements AutoCloseable {
   void keep(InodeId id) {
     Hold hold = open(id, false);
     closeQueue.later(hold::close);
+  }
+
+  /**
+   * Opens a file that programs opened in the mount of an earlier node, until none of them uses it
+   * any more. Waits for the metadata service, but not long.
+   */
+  @SuppressWarnings("MustBeClosed") // closed by survivors
+  void resume(InodeId id) {
+    try {
+      survivors.keep(open(id, true).inode());
+    } catch (FsException e) {
+      if (ServiceOpenState.outcomeUnknown(e)) {
+        later(() -> resume(id));
+      } else {
+        LOG.debug("inode {} was removed while programs used it: {}", id, e.getMessage());
+      }
+    }
   }
 
   /** Makes a file that is open from the start. */
@@ -250,6 +269,7 @@ final class OpenInodes implements AutoCloseable {
   @Override
   public void close() {
     closed = true;
+    survivors.close();
     closeQueue.stop();
     for (OpenInode inode : List.copyOf(table.values())) {
       try {
@@ -346,6 +366,7 @@ final class OpenInodes implements AutoCloseable {
     private final OpenInode inode;
     private final boolean write;
     private final AtomicBoolean released = new AtomicBoolean();
+    private volatile boolean mappable;
 
     private Hold(OpenInode inode, boolean write) {
       this.inode = inode;
@@ -356,11 +377,30 @@ final class OpenInodes implements AutoCloseable {
       return inode;
     }
 
+    /** The open is for reading too, so a program can map the file through it. */
+    void mayBeMapped() {
+      mappable = true;
+    }
+
+    /**
+     * Whether a program may go on writing after this open: through a mapping, or through its
+     * descriptor if the mount has ended under it.
+     */
+    private boolean maySurvive() {
+      return write && inode.isPassed() && (mappable || !policy.isUsable());
+    }
+
     /** Never fails: if the service cannot be told now, it is told later. May be called twice. */
     @Override
     public void close() {
-      if (released.compareAndSet(false, true)) {
+      if (!released.compareAndSet(false, true)) {
+        return;
+      }
+      if (maySurvive()) {
+        survivors.keep(inode);
+      } else {
         release(inode, write);
+        survivors.closed(inode);
       }
     }
   }

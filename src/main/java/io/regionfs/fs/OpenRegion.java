@@ -87,6 +87,7 @@ final class OpenRegion {
 
   private volatile boolean lost;
   private volatile boolean ended;
+  private volatile boolean unsettled;
 
   /**
    * @param attached a condition of the lock that guards this object
@@ -374,10 +375,21 @@ final class OpenRegion {
   }
 
   /**
+   * Programs may change the file after the write session. Its end then commits no size and times,
+   * so the service grants no lease before the home has settled the file. Needs no lock.
+   */
+  void leaveUnsettled() {
+    unsettled = true;
+  }
+
+  /**
    * The size and times to commit at the end of a write session; null if the home is gone or has
-   * lost the region.
+   * lost the region, and after {@link #leaveUnsettled}.
    */
   @Nullable RegionStat finalStat() {
+    if (unsettled) {
+      return null;
+    }
     if (unwritten != null) {
       return unwritten;
     }

@@ -40,6 +40,10 @@ final class PassthroughPolicy {
     usable = now;
   }
 
+  boolean isUsable() {
+    return usable;
+  }
+
   /**
    * A file was passed through until the memory of this host was full. The kernel then told the
    * program that there is no room, although other hosts may have some.

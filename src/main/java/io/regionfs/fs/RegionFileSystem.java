@@ -22,7 +22,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -240,6 +239,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   private RegionFile file(
       OpenInodes.Hold hold, OpenFlags flags, boolean keepsPages, Caller caller) {
+    if (flags.read()) {
+      hold.mayBeMapped();
+    }
     FileLocks fileLocks =
         new FileLocks(hold.inode().id(), metadata, locks, this::refreshAtLock, lease);
     return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, caller.pid());
@@ -336,12 +338,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   /**
    * For the start. Opens the files that programs opened in the mount of an earlier node and still
    * use.
-   *
-   * @param isUsed whether any program still uses the file
    */
-  public void resumeOpens(Collection<InodeId> files, Predicate<InodeId> isUsed) {
-    SurvivingOpens opens = new SurvivingOpens(inodes, isUsed);
-    files.forEach(opens::resume);
+  public void resumeOpens(Collection<InodeId> files) {
+    files.forEach(inodes::resume);
   }
 
   @Override

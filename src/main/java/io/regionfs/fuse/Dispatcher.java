@@ -205,6 +205,7 @@ final class Dispatcher implements AutoCloseable {
   /** Closes whatever the kernel left open, when the mount is gone. */
   @Override
   public void close() {
+    fileSystem.passThroughUsable(false);
     directories.close();
     files.close();
   }

@@ -33,7 +33,9 @@ import org.slf4j.LoggerFactory;
  * the home knows. A thread looks for such files when a term begins and when a node joins or leaves.
  * It asks each file's home and proposes the answer as a command. If a home does not answer, its
  * files are tried again while it is a member, and when it joins. A file whose writer ended before
- * the home had made the region is settled as empty.
+ * the home had made the region is settled as empty. A file that programs at its home use by
+ * passthrough is tried again later: they can write without their node, and a settled file is
+ * leased.
  *
  * <p>The answer is proposed only if nobody has opened the file since before the home was asked.
  * This is checked within the monitor of {@link Proposals}, so the command comes before any later
@@ -122,6 +124,7 @@ final class OrphanReconciler implements AutoCloseable {
       retry.cancel(false);
     }
     Set<Integer> silent = new HashSet<>();
+    Set<Integer> busy = new HashSet<>();
     int settled = 0;
     try {
       long last = replica.read(Namespace::lastInode);
@@ -129,11 +132,11 @@ final class OrphanReconciler implements AutoCloseable {
         long first = from;
         for (Unsettled one : replica.<List<Unsettled>>read(n -> n.unsettled(first, SLICE))) {
           if (!closed && !silent.contains(one.home())) {
-            settled += settle(one, silent);
+            settled += settle(one, silent, busy);
           }
         }
       }
-      if (replica.read(n -> silent.stream().anyMatch(n.nodes()::isLiving))) {
+      if (!busy.isEmpty() || replica.read(n -> silent.stream().anyMatch(n.nodes()::isLiving))) {
         long next = Math.min(pauseMillis * 3 / 2, LONGEST_PAUSE_MILLIS);
         retry = executor.schedule(() -> settleAll(next), pauseMillis, TimeUnit.MILLISECONDS);
       }
@@ -149,7 +152,12 @@ final class OrphanReconciler implements AutoCloseable {
     }
   }
 
-  private int settle(Unsettled file, Set<Integer> silent) throws InterruptedException {
+  /**
+   * @param silent gets the file's home if it does not answer
+   * @param busy gets it if programs there use the file by passthrough
+   */
+  private int settle(Unsettled file, Set<Integer> silent, Set<Integer> busy)
+      throws InterruptedException {
     watched = file.inode();
     if (!isUnsettled(file)) {
       return 0;
@@ -173,6 +181,10 @@ final class OrphanReconciler implements AutoCloseable {
     Reply reply = nodes.call(file.home(), Request.newBuilder().setHome(stat), ATTEMPT);
     if (reply == null) {
       silent.add(file.home());
+      return 0;
+    }
+    if (reply.getHome().getDirect()) {
+      busy.add(file.home());
       return 0;
     }
     boolean unwritten = reply.getHome().hasUnwritten();

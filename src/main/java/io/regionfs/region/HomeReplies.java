@@ -80,7 +80,9 @@ final class HomeReplies {
   }
 
   static Reply stat(LentRegion region, InodeId inode) {
-    return stat(region.stat(), inode);
+    boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
+    return reply(
+        HomeReply.newBuilder().setDirect(direct).setStat(Messages.settle(inode, region.stat())));
   }
 
   static Reply stat(RegionStat stat, InodeId inode) {

@@ -247,7 +247,7 @@ public final class LentMemory implements Regions {
     regions.forEach(new RegionRecovery(this, homes)::settle);
   }
 
-  /** Whether any program of this host has the file open or mapped through the kernel. */
+  @Override
   public boolean isUsedByKernel(InodeId inode) {
     LentRegion region = regions.get(inode);
     return region != null && region.isUsedByKernel();

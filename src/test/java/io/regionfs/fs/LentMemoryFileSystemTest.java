@@ -27,7 +27,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Path;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -205,6 +208,107 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
     assertThat(closed.size()).isEqualTo(7 + data.length);
     assertThat(closed.atHome()).isFalse();
     assertThat(memory.status().allocatedBytes()).isEqualTo(4096);
+  }
+
+  /** The kernel's own open of a backing file. A mapping keeps it after RELEASE. */
+  private static int kernelOpens(OpenFile file) {
+    String again = "/proc/self/fd/" + backing(file).descriptor();
+    int descriptor = LibC.INSTANCE.open(again, LibC.O_RDWR | LibC.O_CLOEXEC, 0);
+    assertThat(descriptor).isNotNegative();
+    return descriptor;
+  }
+
+  private InodeId passedFile(String name) {
+    one.passThroughUsable(true);
+    FileSystem.Created made = new Files(one).create(name);
+    try (OpenFile file = made.file()) {
+      kernelWrites(backing(file), 0, new byte[100]);
+    }
+    return made.attributes().inode();
+  }
+
+  private int openedAndReleased(InodeId inode, int flags) {
+    try (OpenFile file = one.open(inode, flags, Files.CALLER)) {
+      return kernelOpens(file);
+    }
+  }
+
+  /** The service leases a file only if its size and times are settled. */
+  private boolean isLeasable(InodeId inode) {
+    return !service.metadata(2).attributes(inode).atHome();
+  }
+
+  private static void await(BooleanSupplier condition) {
+    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
+    while (!condition.getAsBoolean()) {
+      assertThat(System.nanoTime() - end).as("waited too long").isNegative();
+      LockSupport.parkNanos(1_000_000);
+    }
+  }
+
+  @Test
+  void aWriteSessionLastsAsLongAsAnyMapping() {
+    InodeId inode = passedFile("mapped");
+    assertThat(isLeasable(inode)).isTrue();
+    int first = openedAndReleased(inode, O_RDWR);
+    int second = openedAndReleased(inode, O_RDWR);
+    assertThat(isLeasable(inode)).isFalse();
+    LibC.INSTANCE.close(first);
+    one.open(inode, 0, Files.CALLER).close(); // checks at once
+    assertThat(isLeasable(inode)).isFalse();
+    LibC.INSTANCE.close(second);
+    await(() -> isLeasable(inode));
+  }
+
+  @Test
+  void aMappingOutlivesItsDescriptorBesideAReader() {
+    InodeId inode = passedFile("mapped");
+    OpenFile reader = one.open(inode, 0, Files.CALLER);
+    int mapping = openedAndReleased(inode, O_RDWR);
+    assertThat(isLeasable(inode)).isFalse();
+    LibC.INSTANCE.close(mapping);
+    reader.close();
+    await(() -> isLeasable(inode));
+  }
+
+  @Test
+  void opensThatCannotMapForWritingDoNotWaitForTheKernel() {
+    InodeId inode = passedFile("plain");
+    for (int flags : new int[] {0, O_WRONLY}) {
+      int late = openedAndReleased(inode, flags);
+      assertThat(isLeasable(inode)).isTrue();
+      LibC.INSTANCE.close(late);
+    }
+  }
+
+  @Test
+  void aRemovedFileKeepsItsMemoryUntilItsMappingEnds() {
+    InodeId inode = passedFile("removed");
+    int mapping = openedAndReleased(inode, O_RDWR);
+    new Files(one).unlink("removed");
+    assertThat(hasRegion(inode)).isTrue();
+    LibC.INSTANCE.close(mapping);
+    await(() -> !hasRegion(inode));
+  }
+
+  @Test
+  void aNodeThatEndsLeavesUnsettledWhatProgramsCanStillWrite() {
+    InodeId mapped = passedFile("mapped");
+    InodeId open = passedFile("open");
+    InodeId closed = passedFile("closed");
+    int mapping = openedAndReleased(mapped, O_RDWR);
+    one.open(closed, O_RDWR, Files.CALLER).close();
+    int descriptor;
+    try (OpenFile file = one.open(open, O_WRONLY, Files.CALLER)) {
+      descriptor = kernelOpens(file);
+      one.passThroughUsable(false);
+    }
+    one.close();
+    assertThat(isLeasable(mapped)).isFalse();
+    assertThat(isLeasable(open)).isFalse();
+    assertThat(isLeasable(closed)).isTrue();
+    LibC.INSTANCE.close(mapping);
+    LibC.INSTANCE.close(descriptor);
   }
 
   /** Only a file that the node writes itself can move to a host with more memory. */

@@ -29,6 +29,7 @@ import org.junit.jupiter.api.Test;
 @SuppressWarnings("MustBeClosedChecker") // the transport closes its servers
 class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
   private final AtomicInteger asked = new AtomicInteger();
+  private volatile boolean direct;
 
   OrphanReconcilerTest() {
     super(ElectedLog::new, new LocalTransport());
@@ -59,7 +60,9 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
             Settle stat =
                 Settle.newBuilder().setSize(4711).setMtime(Time.newBuilder().setSeconds(9)).build();
             responder.reply(
-                Reply.newBuilder().setHome(HomeReply.newBuilder().setStat(stat)).build());
+                Reply.newBuilder()
+                    .setHome(HomeReply.newBuilder().setStat(stat).setDirect(direct))
+                    .build());
           } else {
             responder.reply(Reply.getDefaultInstance());
           }
@@ -97,6 +100,21 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     leave(writer);
     await(() -> !attributes(file).getAtHome());
     assertThat(attributes(file).getSize()).isEqualTo(4711);
+  }
+
+  @Test
+  void aFileIsNotSettledWhileProgramsAtItsHomeUseItByPassthrough() throws Exception {
+    log.elect(true, 1, "here");
+    direct = true;
+    serveHome(7001);
+    int home = join("home", 7001);
+    int writer = join("writer", 7002);
+    long file = createOpenBy(writer, home);
+    leave(writer);
+    await(() -> asked.get() >= 2);
+    assertThat(attributes(file).getAtHome()).isTrue();
+    direct = false;
+    await(() -> !attributes(file).getAtHome());
   }
 
   @Test
