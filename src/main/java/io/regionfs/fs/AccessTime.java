@@ -4,11 +4,12 @@ import io.regionfs.meta.Relatime;
 import io.regionfs.model.Attributes;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last access time of a file that is read on this host, until this node has told the metadata
- * service. Until then, stat(2) on this host takes the access time from here.
+ * The last access time of a file that is read on this host, while the file is open. Until the last
+ * close, stat(2) on this host takes the access time from here, then from {@link UnreportedReads}.
  *
  * <p>With relatime, only the first read after a change moves the access time, so later reads cost
  * nothing. Safe for use by many threads.
@@ -18,6 +19,7 @@ final class AccessTime {
   private static final Duration TICK = Duration.ofMillis(10);
 
   private final boolean kept;
+  private final Consumer<Instant> unreported;
 
   /** Whether a read has been recorded since the last change. Later reads are then ignored. */
   private volatile boolean noted;
@@ -32,8 +34,10 @@ final class AccessTime {
 
   /**
    * @param kept false: reads do not move the access time, as with the mount option noatime
+   * @param unreported takes the time of the read at the last close
    */
-  AccessTime(boolean kept) {
+  AccessTime(boolean kept, Consumer<Instant> unreported) {
+    this.unreported = unreported;
     this.kept = kept;
   }
 
@@ -82,21 +86,13 @@ final class AccessTime {
    * first after their write. Then the time of the close becomes the access time.
    */
   void closed(boolean written) {
-    if (written && served) {
-      readAt = Instant.now();
+    Instant read = written && served ? Instant.now() : readAt;
+    if (read != null) {
+      unreported.accept(read);
     }
     served = false;
-  }
-
-  /** The access time that the metadata service has to be told; null if the file was not read. */
-  @Nullable Instant untold() {
-    return readAt;
-  }
-
-  /** The metadata service has been told the access time. */
-  void told() {
-    readAt = null;
     noted = false;
+    readAt = null;
   }
 
   /**

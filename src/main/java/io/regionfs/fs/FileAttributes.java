@@ -86,11 +86,11 @@ final class FileAttributes {
       resize(now, change.size(), change.kill());
     }
     AttributeChange rest = withoutNeedlessKill(inode, withoutSize(change, now));
-    Attributes changed =
-        isNothing(rest) ? metadata.attributes(inode) : metadata.setAttributes(inode, rest);
     if (change.atime() != null) {
       inodes.accessTimeSet(inode);
     }
+    Attributes changed =
+        isNothing(rest) ? metadata.attributes(inode) : metadata.setAttributes(inode, rest);
     return merged(changed);
   }
 

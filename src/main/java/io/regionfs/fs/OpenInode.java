@@ -209,9 +209,7 @@ final class OpenInode {
     lock.lock();
     try {
       if (opens == 0) {
-        Removal removal = atService.endAll(accessTime.untold());
-        accessTime.told();
-        return removal;
+        return atService.endAll(null);
       }
       if (writes == 0 && atService.mayBeInSession()) {
         atService.endSession();
@@ -240,7 +238,7 @@ final class OpenInode {
       return null;
     }
     atService.ending();
-    return new Closing(id, accessTime.untold());
+    return new Closing(id, null);
   }
 
   /**
@@ -251,7 +249,6 @@ final class OpenInode {
     try {
       if (ended) {
         atService.ended();
-        accessTime.told();
       }
     } finally {
       lock.unlock();

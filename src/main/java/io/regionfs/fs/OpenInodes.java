@@ -39,6 +39,7 @@ final class OpenInodes implements AutoCloseable {
   private final CloseQueue closeQueue;
   private final SurvivingOpens survivors;
   private final boolean accessTimes;
+  private final UnreportedReads reads;
   private volatile boolean closed;
 
   /**
@@ -74,6 +75,7 @@ final class OpenInodes implements AutoCloseable {
     this.survivors = new SurvivingOpens(regions, inode -> release(inode, true));
     this.lingering = lingering;
     this.closeQueue = new CloseQueue(metadata, regions, lingering, this::removeIfUnused);
+    this.reads = new UnreportedReads(metadata, closeQueue::later);
   }
 
   /** Opens a file. EISDIR or ELOOP if the inode is not a file. */
@@ -197,15 +199,17 @@ final class OpenInodes implements AutoCloseable {
    */
   Attributes withAccessTime(Attributes committed) {
     OpenInode inode = table.get(committed.inode());
-    return inode == null ? committed : inode.withAccessTime(committed);
+    Attributes shown = reads.shown(committed);
+    return inode == null ? shown : inode.withAccessTime(shown);
   }
 
-  /** A program has set the access time. */
+  /** A program is about to set the access time. Earlier reads do not count any more. */
   void accessTimeSet(InodeId id) {
     OpenInode inode = table.get(id);
     if (inode != null) {
       inode.accessTime().set();
     }
+    reads.cancel(id);
   }
 
   /** See {@link CloseQueue#forget}. */
@@ -279,6 +283,7 @@ final class OpenInodes implements AutoCloseable {
       }
       table.remove(inode.id(), inode);
     }
+    reads.report();
     closeQueue.close();
   }
 
@@ -295,7 +300,7 @@ final class OpenInodes implements AutoCloseable {
         lingering,
         policy,
         keeper,
-        new AccessTime(accessTimes),
+        new AccessTime(accessTimes, time -> reads.add(id, time)),
         this::noteClosing);
   }
 

@@ -481,6 +481,14 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
 
     @Override
+    public void accessed(InodeId inode) {
+      ForgetListener listener = forgetListener;
+      if (listener != null) {
+        listener.changed(inode);
+      }
+    }
+
+    @Override
     public void recalled(InodeId inode) {
       boolean passed = inodes.recalled(inode);
       forget(inode);

@@ -5,7 +5,9 @@ import io.regionfs.meta.Metadata.DirectoryPage;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -24,9 +26,22 @@ final class CachedInode {
    */
   private static final int BYTES_PER_WEIGHT = 256;
 
+  /** A program that walks a path, or looks for a few names, causes no listing. */
+  private static final int LEAST_MISSES = 4;
+
+  /** Listing so many entries takes about as long as a call. */
+  private static final int ENTRIES_PER_CALL = 32;
+
   private volatile @Nullable Attributes attributes;
   private volatile @Nullable ByteString linkTarget;
   private volatile @Nullable List<ByteString> xattrNames;
+
+  /** Values that came with a listing. Inodes with the same xattrs share the map. */
+  private volatile Map<ByteString, Xattr> listedXattrs = Map.of();
+
+  /** The regular files of the page that listed this file, in their order. They share the list. */
+  private volatile List<InodeId> listedWith = List.of();
+
   private volatile @Nullable ConcurrentHashMap<ByteString, Xattr> xattrs;
   private volatile @Nullable ConcurrentHashMap<Name, InodeId> names;
 
@@ -42,6 +57,9 @@ final class CachedInode {
   private volatile boolean used;
 
   private int weight = 1;
+
+  /** Lookups in this directory since its last listing that a listing would have saved. */
+  private volatile int misses;
 
   /** An extended attribute; null: there is none of that name. */
   record Xattr(@Nullable ByteString value) {
@@ -62,8 +80,12 @@ final class CachedInode {
 
   @Nullable Xattr xattr(ByteString name) {
     List<ByteString> names = xattrNames;
-    if (names != null && names.isEmpty()) {
+    if (names != null && !names.contains(name)) {
       return Xattr.ABSENT;
+    }
+    Xattr listed = listedXattrs.get(name);
+    if (listed != null) {
+      return listed;
     }
     ConcurrentHashMap<ByteString, Xattr> known = xattrs;
     return known == null ? null : known.get(name);
@@ -82,16 +104,56 @@ final class CachedInode {
     return known == null ? null : known.get(afterCookie);
   }
 
+  List<InodeId> listedWith() {
+    return listedWith;
+  }
+
   void put(Attributes value) {
-    attributes = value;
+    Attributes before = attributes;
+    attributes = before == null ? value : withAccess(value, before.atime(), before.ctime());
+  }
+
+  /** Takes a later access time; false if no attributes are cached. */
+  boolean putAccessTime(Instant atime, Instant ctime) {
+    Attributes before = attributes;
+    if (before != null) {
+      attributes = withAccess(before, atime, ctime);
+    }
+    return before != null;
+  }
+
+  /**
+   * Answers and notices arrive in any order. While the ctime stays the same, only reads move the
+   * access time, and only forward.
+   */
+  private static Attributes withAccess(Attributes file, Instant atime, Instant ctime) {
+    return ctime.equals(file.ctime()) && atime.isAfter(file.atime()) ? file.withAtime(atime) : file;
+  }
+
+  void putListedWith(List<InodeId> files) {
+    listedWith = files;
+  }
+
+  void putListedXattrs(Map<ByteString, Xattr> values) {
+    weight += weight(values) - weight(listedXattrs);
+    listedXattrs = values;
+  }
+
+  private static int weight(Map<ByteString, Xattr> values) {
+    int sum = 0;
+    for (Xattr value : values.values()) {
+      sum += weight(value);
+    }
+    return sum;
   }
 
   void putLinkTarget(ByteString value) {
+    weight += linkTarget == null ? value.size() / BYTES_PER_WEIGHT : 0;
     linkTarget = value;
   }
 
   void putXattrNames(List<ByteString> value) {
-    weight += value.size();
+    weight += xattrNames == null ? value.size() : 0;
     xattrNames = value;
   }
 
@@ -123,11 +185,28 @@ final class CachedInode {
       known = new ConcurrentHashMap<>(4);
       pages = known;
     }
-    weight += known.put(afterCookie, page) == null ? page.entries().size() : 0;
+    DirectoryPage before = known.put(afterCookie, page);
+    weight += page.entries().size() - (before == null ? 0 : before.entries().size());
+    misses = 0;
     page.entries().forEach(entry -> putChild(entry.name(), entry.inode()));
     if (page.last()) {
       namesComplete = namesComplete || isChain(known);
     }
+  }
+
+  /** Counts a lookup that the service had to answer. */
+  @SuppressWarnings("NonAtomicVolatileUpdate") // one thread at a time adds
+  void missed() {
+    misses++;
+  }
+
+  /**
+   * Whether lookups have cost about as much as a listing does. So a program that visits the files
+   * without listing them, as git does, or after they have all changed, does not pay for each.
+   */
+  boolean isWorthListing() {
+    ConcurrentHashMap<Name, InodeId> known = names;
+    return known != null && misses >= Math.max(LEAST_MISSES, known.size() / ENTRIES_PER_CALL);
   }
 
   /** Whether the pages cover the listing from the start to the end, without a gap. */

@@ -16,6 +16,7 @@ import io.regionfs.proto.LookupQuery;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
+import io.regionfs.rpc.RpcTransport;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
@@ -23,9 +24,13 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Answers questions about names and inodes from the cache, or else from the service. */
 final class CachedQueries {
+  private static final Logger LOG = LoggerFactory.getLogger(CachedQueries.class);
+
   private final NodeCache cache;
   private final Function<Query.Builder, Reply> service;
   private final Predicate<InodeId> isDelegated;
@@ -66,19 +71,50 @@ final class CachedQueries {
         LookupQuery.newBuilder().setParent(parent.value()).setName(Messages.bytes(name)).build();
     Reply reply = service.apply(Query.newBuilder().setLookup(lookup));
     if (reply.getErrno() == Errno.ENOENT.code()) {
-      cache.fill(
-          question,
-          reply.getGrant(),
-          parent,
-          cached -> cached.putChild(name, CachedInode.NO_SUCH_NAME));
+      keepChild(question, reply, parent, name, CachedInode.NO_SUCH_NAME);
     }
     Attributes found = Messages.attributes(LeaderCalls.checked(reply).getAttributes());
-    cache.fill(question, reply.getGrant(), parent, cached -> cached.putChild(name, found.inode()));
-    if (reply.getDelegatedCount() > 0) {
-      return attributes(found.inode()); // this node knows them better than the service
-    }
     keep(question, reply, found);
-    return found;
+    keepChild(question, reply, parent, name, found.inode());
+    // This node knows a directory that is delegated to it better than the service does.
+    return reply.getDelegatedCount() > 0 ? attributes(found.inode()) : found;
+  }
+
+  /** Caches a name. Lists the directory if many lookups in it have needed a call. */
+  private void keepChild(Question question, Reply reply, InodeId parent, Name name, InodeId child) {
+    boolean listable =
+        child.equals(CachedInode.NO_SUCH_NAME)
+            || reply.getGrant().getInodesList().contains(child.value());
+    cache.fill(
+        question,
+        reply.getGrant(),
+        parent,
+        cached -> {
+          cached.putChild(name, child);
+          if (listable) {
+            cached.missed();
+          }
+        });
+    CachedInode directory = listable ? cache.find(parent, Function.identity()) : null;
+    if (directory != null && directory.isWorthListing()) {
+      listAhead(parent, directory);
+    }
+  }
+
+  /** Fetches the pages that were fetched before, and one more. */
+  private void listAhead(InodeId id, CachedInode directory) {
+    try {
+      long cookie = 0;
+      boolean more = true;
+      while (more) {
+        boolean again = directory.page(cookie) != null;
+        DirectoryPage page = fetch(id, cookie);
+        more = again && !page.last();
+        cookie = more ? page.entries().get(page.entries().size() - 1).cookie() : 0;
+      }
+    } catch (FsException e) {
+      LOG.debug("Directory {} was not listed ahead: {}", id, e.getMessage());
+    }
   }
 
   /** The inode of this name, if it is cached. */
@@ -122,38 +158,59 @@ final class CachedQueries {
 
   DirectoryPage list(InodeId directory, long afterCookie) {
     DirectoryPage known = cache.find(directory, cached -> cached.page(afterCookie));
-    if (known != null) {
-      return known;
-    }
+    return known != null ? known : fetch(directory, afterCookie);
+  }
+
+  /**
+   * The first page is one message, because programs also open a directory to sync it, or to see
+   * whether it is empty. A program that reads on gets as much as a call can bring.
+   */
+  private DirectoryPage fetch(InodeId directory, long afterCookie) {
     Question question = cache.question();
+    boolean leases = cache.isUsable() && !isDelegated.test(directory);
     ListQuery list =
         ListQuery.newBuilder()
             .setDirectory(directory.value())
             .setAfterCookie(afterCookie)
-            .setAttributes(cache.isUsable())
+            .setMaxBytes(leases && afterCookie != 0 ? RpcTransport.MAX_CALL_BYTES : 0)
+            .setAttributes(leases)
+            .setDetails(leases)
             .build();
     Reply reply = ask(Query.newBuilder().setList(list));
     DirectoryPage page = Messages.page(reply.getPage());
     cache.fill(question, reply.getGrant(), directory, cached -> cached.putPage(afterCookie, page));
-    keepListed(question, reply);
+    keepListed(question, reply, page);
     return page;
   }
 
-  private void keepListed(Question question, Reply reply) {
+  private void keepListed(Question question, Reply reply, DirectoryPage page) {
     Grant grant = reply.getGrant();
     if (grant.getInodesCount() == 0 || !cache.isOfThisTerm(question, grant)) {
       return;
     }
     Set<Long> granted = new HashSet<>(grant.getInodesList());
+    ListedDetails details = new ListedDetails(reply.getPage(), page);
     for (DirectoryEntry entry : reply.getPage().getEntriesList()) {
       if (entry.hasAttributes()
           && !entry.getAttributes().getAtHome()
           && granted.contains(entry.getInode())) {
         Attributes listed = Messages.attributes(entry.getAttributes());
         boolean noXattrs = entry.getAttributes().getNoXattrs();
-        cache.fillGranted(question, listed.inode(), cached -> put(cached, listed, noXattrs));
+        cache.fillGranted(
+            question,
+            listed.inode(),
+            cached -> {
+              put(cached, listed, noXattrs);
+              details.addTo(cached, entry);
+            });
       }
     }
+  }
+
+  /** See {@link Metadata#listedWith}. */
+  List<InodeId> listedWith(InodeId file) {
+    List<InodeId> known = cache.find(file, CachedInode::listedWith);
+    return known == null ? List.of() : known;
   }
 
   byte[] readLink(InodeId symlink) {

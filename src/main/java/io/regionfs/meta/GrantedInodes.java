@@ -73,6 +73,20 @@ final class GrantedInodes {
   }
 
   /**
+   * Changes an inode without adding to its weight.
+   *
+   * @param change gets null if the inode is not cached; no other thread can fill it meanwhile
+   */
+  void update(long inode, Consumer<@Nullable CachedInode> change) {
+    inodes.compute(
+        inode,
+        (id, cached) -> {
+          change.accept(cached);
+          return cached;
+        });
+  }
+
+  /**
    * Drops an inode.
    *
    * @param first runs before that, even if the inode is not cached, while no other thread can fill

@@ -56,10 +56,27 @@ public interface Metadata extends AutoCloseable {
   Attributes attributes(InodeId inode);
 
   /**
-   * The entries after a cookie, in the order of cookies, as many as fit one message. Cookie 0
+   * The entries after a cookie, in the order of cookies, as many as one call brings. Cookie 0
    * starts at the beginning. ENOENT, ENOTDIR.
    */
   DirectoryPage list(InodeId directory, long afterCookie);
+
+  /**
+   * The regular files of the page that listed this file, in their order. It is the same object for
+   * all of them. Empty if no such page is cached. Makes no call.
+   */
+  List<InodeId> listedWith(InodeId file);
+
+  /**
+   * Moves access times by the rule of {@link Relatime}. The files need not be open, and all leases
+   * on them stay. Other nodes learn the new times a moment after this method has returned.
+   */
+  void reportReads(List<Read> reads);
+
+  /**
+   * @param atimeBefore the read counts only if this is still the access time; null: in any case
+   */
+  record Read(InodeId inode, Instant time, @Nullable Instant atimeBefore) {}
 
   /** EINVAL if the inode is not a symlink. */
   byte[] readLink(InodeId symlink);
@@ -297,6 +314,9 @@ public interface Metadata extends AutoCloseable {
     default void recalled(InodeId inode) {
       forget(inode);
     }
+
+    /** Only the access time has changed, and the lease stays. Nobody waits for this. */
+    default void accessed(InodeId inode) {}
 
     /** Everything may have changed. */
     void forgetAll();

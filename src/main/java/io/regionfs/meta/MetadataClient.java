@@ -102,6 +102,23 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
+  public List<InodeId> listedWith(InodeId file) {
+    return queries.listedWith(file);
+  }
+
+  @Override
+  public void reportReads(List<Read> reads) {
+    Map<Boolean, List<Read>> delegated =
+        reads.stream()
+            .collect(Collectors.partitioningBy(read -> commands.delegated().holds(read.inode())));
+    for (List<Read> some : delegated.values()) {
+      if (!some.isEmpty()) {
+        cache.accessed(commands.send(ReadReports.of(some)).getAccessTimesList());
+      }
+    }
+  }
+
+  @Override
   public byte[] readLink(InodeId symlink) {
     return queries.readLink(symlink);
   }

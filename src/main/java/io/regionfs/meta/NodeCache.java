@@ -3,6 +3,8 @@ package io.regionfs.meta;
 import io.regionfs.meta.Metadata.ForgetListener;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Grant;
+import io.regionfs.proto.NewAccessTime;
+import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -171,6 +173,24 @@ final class NodeCache {
   boolean isOfThisTerm(Question question, Grant grant) {
     heard(grant.getTerm());
     return grant.getTerm() == question.store.term();
+  }
+
+  // ---- access times
+
+  /** Reads have moved access times. The cached attributes take them, and the leases stay. */
+  void accessed(List<NewAccessTime> times) {
+    for (NewAccessTime time : times) {
+      Instant atime = Messages.instant(time.getAtime());
+      Instant ctime = Messages.instant(time.getCtime());
+      store.update(
+          time.getInode(),
+          cached -> {
+            if (cached == null || !cached.putAccessTime(atime, ctime)) {
+              generations.forgotten(time.getInode()); // an older answer may be on its way
+            }
+          });
+      tell(new InodeId(time.getInode()), listener::accessed);
+    }
   }
 
   // ---- forgetting

@@ -50,6 +50,11 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
 
   private void answer(Recall recall, RpcResponder responder) {
     try {
+      if (recall.getAccessTimesCount() > 0) {
+        cache.accessed(recall.getAccessTimesList());
+        responder.reply(Reply.getDefaultInstance());
+        return;
+      }
       List<InodeId> inodes = recall.getInodesList().stream().map(InodeId::new).toList();
       cache.recalled(recall.getTerm(), inodes);
       if (recall.getAll()) {

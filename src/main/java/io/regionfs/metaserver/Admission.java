@@ -1,5 +1,6 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.meta.ReadReports;
 import io.regionfs.metaserver.state.HeapNeeds;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.HeapLimit;
@@ -48,6 +49,9 @@ final class Admission {
   }
 
   private boolean mayUseReserve(Operation operation) {
+    if (ReadReports.isReport(operation)) {
+      return false;
+    }
     return switch (operation.getOperationCase()) {
       case DELEGATED, RESERVE_INODES -> true;
       case REMOVE, DROPPED, END_EXPORT, SETTLE, CANCEL_LOCK, END_LOCKS -> true;

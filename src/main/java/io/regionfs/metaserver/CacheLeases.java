@@ -1,5 +1,6 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.meta.ReadReports;
 import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.Delegations;
@@ -63,6 +64,8 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>Nodes that write a file</b> count as holders of a lease on it when it gets a set-user-id
  *       bit, a set-group-id bit or a capability. A write removes these, and the nodes do not ask
  *       before each write whether there are any.
+ *   <li><b>Access times</b> that reads move are the one exception to the guarantee. The leases
+ *       stay, and their holders get a notice that nobody waits for.
  *   <li><b>A new leader</b> does not know who holds leases, nor which changes of the last term were
  *       still pending. It answers no query and no command until each node that was a member has
  *       dropped all grants of earlier terms, or until one cache lease has passed since the term
@@ -103,6 +106,7 @@ final class CacheLeases implements AutoCloseable {
   private final GrantTable grants;
   private final RecallTracker recalls;
   private final @Nullable Recaller recaller;
+  private final @Nullable AccessTimeNotifier accessTimes;
   private final DelegationRecalls delegations;
 
   /** The commands in progress. A repeated command gets the reply of the first. */
@@ -150,6 +154,11 @@ final class CacheLeases implements AutoCloseable {
     this.grants = new GrantTable(mostGrants);
     this.recalls = new RecallTracker(grants, cacheLease, COOLING, this::recallFrom);
     this.recaller = nodes == null ? null : new Recaller(term, recalls, nodes, this::now, metrics);
+    this.accessTimes =
+        nodes == null
+            ? null
+            : new AccessTimeNotifier(
+                term, replica, nodes, node -> recalls.grantee(node, now()) != null);
     if (recaller != null) {
       recalls.start(replica.read(CacheLeases::living), now());
     }
@@ -248,7 +257,9 @@ final class CacheLeases implements AutoCloseable {
   }
 
   private Reply granted(Reply reply, LeaseHolder holder, List<Long> inodes, long now) {
-    int room = RpcTransport.MAX_MESSAGE_BYTES - ENVELOPE_BYTES - reply.getSerializedSize();
+    // A page has left room for its grants.
+    int most = reply.hasPage() ? RpcTransport.MAX_CALL_BYTES : RpcTransport.MAX_MESSAGE_BYTES;
+    int room = most - ENVELOPE_BYTES - reply.getSerializedSize();
     Grant.@Nullable Builder grant = null;
     for (long inode : inodes) {
       if (reply.getDelegatedList().contains(inode)) {
@@ -327,6 +338,10 @@ final class CacheLeases implements AutoCloseable {
       inodes.add(changes.inode(i));
     }
     int actor = call == null ? 0 : call.request.getNode();
+    if (ReadReports.isReport(operation)) {
+      inodes.forEach(inode -> accessed(inode, actor));
+      inodes.clear();
+    }
     for (Changes.Told told : changes.told()) {
       told.nodes().forEach(node -> grantTo(node, told.inode()));
     }
@@ -342,6 +357,15 @@ final class CacheLeases implements AutoCloseable {
     if (call != null) {
       call.hold = hold;
       call.applied = true;
+    }
+  }
+
+  /** The node that has reported the read learns the new time from its reply. */
+  private void accessed(long inode, int reporter) {
+    for (int node : recalls.leasedTo(inode)) {
+      if (node != reporter && accessTimes != null) {
+        accessTimes.tell(node, inode);
+      }
     }
   }
 
@@ -406,6 +430,9 @@ final class CacheLeases implements AutoCloseable {
     recalls.close();
     if (recaller != null) {
       recaller.close();
+    }
+    if (accessTimes != null) {
+      accessTimes.close();
     }
   }
 }

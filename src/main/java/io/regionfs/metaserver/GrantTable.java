@@ -62,6 +62,14 @@ final class GrantTable {
     }
   }
 
+  /** The holders of the inode. */
+  int[] holders(long inode) {
+    Part part = part(inode);
+    synchronized (part) {
+      return part.holders(inode);
+    }
+  }
+
   /** Removes all holders of the inode and returns them. */
   int[] take(long inode) {
     Part part = part(inode);
@@ -152,6 +160,20 @@ final class GrantTable {
         slot = (slot + 1) & (inodes.length - 1);
       }
       return inodes[slot] != 0;
+    }
+
+    @GuardedBy("this")
+    int[] holders(long inode) {
+      int[] found = NONE;
+      int slot = home(inode, inodes.length);
+      while (inodes[slot] != 0) {
+        if (inodes[slot] == inode) {
+          found = Arrays.copyOf(found, found.length + 1);
+          found[found.length - 1] = holders[slot];
+        }
+        slot = (slot + 1) & (inodes.length - 1);
+      }
+      return found;
     }
 
     @GuardedBy("this")

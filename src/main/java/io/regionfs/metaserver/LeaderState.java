@@ -1,6 +1,7 @@
 package io.regionfs.metaserver;
 
 import io.regionfs.meta.Messages;
+import io.regionfs.meta.ReadReports;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
@@ -114,12 +115,28 @@ final class LeaderState implements AutoCloseable {
     if (request.getOperation().hasRequestAllowance()) {
       return allowance(request);
     }
+    if (ReadReports.isReport(request.getOperation())) {
+      return reportReads(request);
+    }
     return caches.command(
         request,
         () ->
             request.getOperation().hasAcquire()
                 ? acquire(request)
                 : propose(request, request.getOperation()));
+  }
+
+  /** If no access time moves, nothing is written to the log. */
+  private CompletableFuture<Reply> reportReads(Request request) {
+    Operation report = request.getOperation();
+    Operation left =
+        replica.<@Nullable Operation>read(names -> ReportedReads.worthCommitting(names, report));
+    CompletableFuture<Reply> done =
+        left == null
+            ? proposals.barrier().thenApply(passed -> Reply.getDefaultInstance())
+            : caches.command(request, () -> propose(request, left));
+    return done.thenApply(
+        reply -> replica.read(names -> ReportedReads.withTimes(names, report, reply)));
   }
 
   /**

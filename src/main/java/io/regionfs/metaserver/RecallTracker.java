@@ -139,6 +139,18 @@ final class RecallTracker {
     return grants.hasOther(inode, holder == null ? 0 : holder.number());
   }
 
+  /** The nodes that have a lease on the inode. */
+  synchronized List<Integer> leasedTo(long inode) {
+    List<Integer> nodes = new ArrayList<>();
+    for (int number : grants.holders(inode)) {
+      LeaseHolder holder = byNumber.get(number);
+      if (holder != null) {
+        nodes.add(holder.node());
+      }
+    }
+    return nodes;
+  }
+
   boolean isCool(long inode, long now) {
     if (cooling.isEmpty()) {
       return true;

@@ -107,7 +107,7 @@ class LingeringOpensTest {
     Instant before = files.lookup("a").atime();
     read(lingering(Duration.ofMillis(1), 10), inode);
     await(() -> !watched.isOpen(inode) && opens != null && opens.size() == 0);
-    assertThat(files.lookup("a").atime()).isAfter(before);
+    await(() -> files.lookup("a").atime().isAfter(before));
     assertThat(regions.handles).hasValue(0);
   }
 

@@ -2,8 +2,6 @@ package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.model.Errno;
-import io.regionfs.proto.DirectoryEntry;
-import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.LookupQuery;
@@ -11,17 +9,9 @@ import io.regionfs.proto.NameList;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
-import io.regionfs.rpc.RpcTransport;
-import java.util.function.Predicate;
 
 /** Answers queries from the state, without changing it. */
 final class Queries {
-  /** Leaves room for the other fields of the message. */
-  private static final int MAX_PAGE_BYTES = RpcTransport.MAX_MESSAGE_BYTES - 1024;
-
-  /** The tag and length of an entry in the message. */
-  private static final int ENTRY_ENVELOPE_BYTES = 4;
-
   private final Inodes inodes;
   private final LockCommands locks;
   private final ExportCommands exports;
@@ -78,46 +68,11 @@ final class Queries {
       throw new RefusedException(
           Errno.ENOTDIR, "inode " + list.getDirectory() + " is no directory");
     }
-    int asked = list.getMaxBytes();
-    int bytes = asked <= 0 ? MAX_PAGE_BYTES : Math.min(asked, MAX_PAGE_BYTES);
-    Page page = new Page(bytes, list.getAttributes());
+    ListingPage page = new ListingPage(inodes, list);
     boolean last = directory.visitAfter(list.getAfterCookie(), page);
-    page.message.setParent(directory.parent).setLast(last);
-    return Reply.newBuilder().setPage(page.message).build();
-  }
-
-  /** Collects the entries that fit into a message, but at least one if there is any. */
-  private final class Page implements Predicate<Entry> {
-    private final DirectoryPage.Builder message = DirectoryPage.newBuilder();
-    private final int maxBytes;
-    private final boolean attributes;
-    private int bytes;
-
-    private Page(int maxBytes, boolean attributes) {
-      this.maxBytes = maxBytes;
-      this.attributes = attributes;
-    }
-
-    @Override
-    public boolean test(Entry entry) {
-      Inode inode = inodes.of(entry);
-      DirectoryEntry.Builder one =
-          DirectoryEntry.newBuilder()
-              .setName(entry.name())
-              .setInode(inode.id)
-              .setType(inode.type())
-              .setCookie(entry.cookie);
-      if (attributes) {
-        one.setAttributes(inode.attributes());
-      }
-      DirectoryEntry built = one.build();
-      bytes += built.getSerializedSize() + ENTRY_ENVELOPE_BYTES;
-      if (bytes > maxBytes && message.getEntriesCount() > 0) {
-        return false;
-      }
-      message.addEntries(built);
-      return true;
-    }
+    return Reply.newBuilder()
+        .setPage(page.message().setParent(directory.parent).setLast(last))
+        .build();
   }
 
   private Reply linkTarget(long id) {
