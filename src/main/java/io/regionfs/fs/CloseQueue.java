@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,7 +23,7 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>at once, in the caller's thread;
- *   <li>after a moment and many in one call, for inodes that linger ({@link LingeringOpens});
+ *   <li>many in one call, for opens that the service has made on behalf of this node;
  *   <li>again every second, if the service could not be reached.
  * </ul>
  *
@@ -38,54 +37,19 @@ final class CloseQueue implements AutoCloseable {
 
   private final Metadata metadata;
   private final Regions regions;
-  private final LingeringOpens lingering;
   private final Consumer<OpenInode> settled;
-  private final AtomicBoolean sweeping = new AtomicBoolean();
   private final ScheduledThreadPoolExecutor retries;
 
   /**
    * @param settled called with each inode after the service has been told of its close
    */
-  CloseQueue(
-      Metadata metadata, Regions regions, LingeringOpens lingering, Consumer<OpenInode> settled) {
+  CloseQueue(Metadata metadata, Regions regions, Consumer<OpenInode> settled) {
     this.metadata = metadata;
     this.regions = regions;
-    this.lingering = lingering;
     this.settled = settled;
     retries = new ScheduledThreadPoolExecutor(2, DaemonThreads.named("regionfs-closing"));
     retries.setKeepAliveTime(10, TimeUnit.SECONDS);
     retries.allowCoreThreadTimeOut(true);
-  }
-
-  /**
-   * Lets the inode linger: the service is told of the close later. Returns false if that is not
-   * possible. Then the caller has to {@link #settle} the inode now.
-   */
-  boolean linger(OpenInode inode) {
-    boolean lingers = lingering.add(inode);
-    if (lingers) {
-      sweepLater();
-    }
-    return lingers;
-  }
-
-  /**
-   * The inode has changed, so its last name may be gone. If it lingers, another thread closes it
-   * now. Does not wait.
-   */
-  void forget(InodeId id) {
-    OpenInode inode = lingering.remove(id);
-    if (inode != null) {
-      after(0, () -> settle(inode));
-    }
-  }
-
-  /** As {@link #forget}, for all inodes. */
-  void forgetAll() {
-    List<OpenInode> all = lingering.removeAll();
-    if (!all.isEmpty()) {
-      after(0, () -> settleAll(all));
-    }
   }
 
   /** Tells the home that an inode has no names and no opens left. */
@@ -118,7 +82,7 @@ final class CloseQueue implements AutoCloseable {
    * Closes many inodes in one call. Then settles each of them, which closes those that the call
    * could not include.
    */
-  private void settleAll(List<OpenInode> due) {
+  void settleAll(List<OpenInode> due) {
     for (int from = 0; from < due.size(); from += MOST_AT_ONCE) {
       List<OpenInode> some = due.subList(from, Math.min(due.size(), from + MOST_AT_ONCE));
       try {
@@ -153,24 +117,14 @@ final class CloseQueue implements AutoCloseable {
     }
   }
 
-  /** Schedules a sweep unless one is scheduled. While any inode lingers, there always is one. */
-  private void sweepLater() {
-    if (sweeping.compareAndSet(false, true)) {
-      after(lingering.nanos(), this::sweep);
-    }
-  }
-
-  private void sweep() {
-    sweeping.set(false);
-    settleAll(lingering.removeDue());
-    if (!lingering.isEmpty()) {
-      sweepLater();
-    }
-  }
-
   private void unsettled(OpenInode inode, FsException e) {
     LOG.warn("the close of inode {} is not settled yet: {}", inode.id(), e.getMessage());
     later(() -> settle(inode));
+  }
+
+  /** Runs the task in another thread, unless {@link #stop} is called before. */
+  void soon(Runnable task) {
+    after(0, task);
   }
 
   /** Runs the task in a second, unless {@link #stop} is called before. */
@@ -194,10 +148,9 @@ final class CloseQueue implements AutoCloseable {
     }
   }
 
-  /** Closes all lingering inodes. From now on, nothing is scheduled any more. */
+  /** From now on, nothing is scheduled any more. */
   void stop() {
     retries.shutdownNow();
-    settleAll(lingering.removeAll());
   }
 
   /** Waits up to 10 s for the threads. {@link #stop} has to be called before. */

@@ -21,14 +21,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * One file that this node has open. All its local opens share this object, which counts them. Only
  * the first local open and the last local close call the metadata service, and likewise the first
- * and the last writer. {@link ServiceOpenState} makes these calls.
+ * and the last writer. {@link ServiceOpenState} makes these calls. Readers under a lease make none.
  *
  * <p>All state changes under the inode's own lock, which is held during these calls. So an open
  * waits for a last close that is in progress. Reads and writes take no lock.
  */
 final class OpenInode {
   private final InodeId id;
-  private final LingeringOpens lingering;
+  private final Metadata metadata;
   private final ReentrantLock lock = new ReentrantLock();
 
   /** Guarded by the lock, too. */
@@ -60,7 +60,6 @@ final class OpenInode {
       InodeId id,
       Metadata metadata,
       Regions regions,
-      LingeringOpens lingering,
       PassthroughPolicy policy,
       TwinEvictor keeper,
       AccessTime accessTime,
@@ -68,7 +67,7 @@ final class OpenInode {
     this.id = id;
     this.accessTime = accessTime;
     this.pages = new InodePages(id, keeper);
-    this.lingering = lingering;
+    this.metadata = metadata;
     this.privileges = new PrivilegeRemoval(id, metadata);
     this.region = new OpenRegion(id, metadata, regions, policy, lock.newCondition());
     this.atService = new ServiceOpenState(id, metadata, region, privileges, ending);
@@ -91,7 +90,7 @@ final class OpenInode {
         return false;
       }
       region.requireUsable();
-      if (opens == 0 && !lingering.take(id)) {
+      if (opens == 0) {
         atService.lapse();
       }
       Attributes told = atService.begin(write);
@@ -146,13 +145,8 @@ final class OpenInode {
     }
   }
 
-  /**
-   * Removes a local open. The caller then calls {@link #settle}.
-   *
-   * @return true if nothing is open here any more and nothing was written. {@link #settle} may then
-   *     come later.
-   */
-  boolean leave(boolean write) {
+  /** Removes a local open. The caller then calls {@link #settle}. */
+  void leave(boolean write) {
     lock.lock();
     try {
       if (opens > 0) {
@@ -160,8 +154,7 @@ final class OpenInode {
         writes -= write ? 1 : 0;
         pages.writable(writes > 0);
       }
-      endPassing();
-      return opens == 0 && !region.isLost() && atService.mayLinger();
+      endIfLast();
     } finally {
       lock.unlock();
     }
@@ -192,7 +185,7 @@ final class OpenInode {
       opens = 0;
       writes = 0;
       pages.writable(false);
-      endPassing();
+      endIfLast();
       return settle();
     } finally {
       lock.unlock();
@@ -279,6 +272,37 @@ final class OpenInode {
       if (opens > 0 && !region.isLost()) {
         atService.resume(writes > 0);
       }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Has the service count the open, if the file is open under a lease. A lock needs this. */
+  void register() {
+    lockInterruptibly();
+    try {
+      if (atService.isLeased()) {
+        region.requireUsable();
+        atService.register(false);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * The service may count an open of this node that no program has. If so, the next {@link #settle}
+   * ends it.
+   *
+   * @return false if this entry has been retired: the caller has to use a new one
+   */
+  boolean mayBeCounted() {
+    lock.lock();
+    try {
+      if (!retired) {
+        atService.mayBeCounted();
+      }
+      return !retired;
     } finally {
       lock.unlock();
     }
@@ -406,13 +430,14 @@ final class OpenInode {
   }
 
   /**
-   * After the last local close, ends the passthrough. To be called before the service is told size
-   * and times.
+   * After the last local close, ends the passthrough and the open under a lease. To be called
+   * before the service is told size and times.
    */
   @GuardedBy("lock")
-  private void endPassing() {
+  private void endIfLast() {
     if (opens == 0) {
-      boolean written = !lingering.isLeased(id);
+      atService.endLeased();
+      boolean written = metadata.leasedNanos(id) == 0;
       if (written) {
         accessTime.changed();
       }

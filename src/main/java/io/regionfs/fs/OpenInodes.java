@@ -11,9 +11,9 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -26,14 +26,15 @@ import org.slf4j.LoggerFactory;
  */
 final class OpenInodes implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(OpenInodes.class);
-  private static final Duration LINGER = Duration.ofSeconds(2);
-  private static final int MOST_LINGERING = 10_000;
 
   private final Metadata metadata;
   private final Regions regions;
   private final ConcurrentHashMap<InodeId, OpenInode> table = new ConcurrentHashMap<>();
   private final Set<Creation> creations = ConcurrentHashMap.newKeySet();
-  private final LingeringOpens lingering;
+
+  /** The files that wait for {@link #reconcile}. */
+  private final Set<InodeId> doubtful = ConcurrentHashMap.newKeySet();
+
   private final PassthroughPolicy policy;
   private final TwinEvictor keeper;
   private final CloseQueue closeQueue;
@@ -51,30 +52,13 @@ final class OpenInodes implements AutoCloseable {
       PassthroughPolicy policy,
       TwinEvictor keeper,
       boolean accessTimes) {
-    this(
-        metadata,
-        regions,
-        policy,
-        keeper,
-        accessTimes,
-        new LingeringOpens(metadata, LINGER, MOST_LINGERING));
-  }
-
-  OpenInodes(
-      Metadata metadata,
-      Regions regions,
-      PassthroughPolicy policy,
-      TwinEvictor keeper,
-      boolean accessTimes,
-      LingeringOpens lingering) {
     this.accessTimes = accessTimes;
     this.policy = policy;
     this.keeper = keeper;
     this.metadata = metadata;
     this.regions = regions;
     this.survivors = new SurvivingOpens(regions, inode -> release(inode, true));
-    this.lingering = lingering;
-    this.closeQueue = new CloseQueue(metadata, regions, lingering, this::removeIfUnused);
+    this.closeQueue = new CloseQueue(metadata, regions, this::removeIfUnused);
     this.reads = new UnreportedReads(metadata, closeQueue::later);
   }
 
@@ -149,6 +133,7 @@ final class OpenInodes implements AutoCloseable {
       }
     } finally {
       creations.remove(creation);
+      creation.done.complete(null);
     }
   }
 
@@ -193,6 +178,45 @@ final class OpenInodes implements AutoCloseable {
     }
   }
 
+  /** See {@link Metadata#onDoubtfulOpens}. Does not wait. */
+  void doubt(List<InodeId> files) {
+    List<InodeId> fresh = files.stream().filter(doubtful::add).toList();
+    // A file that is being made is open before the table has an entry for it.
+    CompletableFuture<?>[] making =
+        creations.stream().map(creation -> creation.done).toArray(CompletableFuture<?>[]::new);
+    var unused =
+        CompletableFuture.allOf(making).thenRun(() -> closeQueue.soon(() -> reconcile(fresh)));
+  }
+
+  /** Has the service count exactly those of the files as open that are open here. */
+  private void reconcile(List<InodeId> files) {
+    try {
+      List<OpenInode> counted = files.stream().map(this::mayBeCounted).toList();
+      closeQueue.settleAll(counted);
+      counted.forEach(OpenInodes::register);
+    } finally {
+      files.forEach(doubtful::remove);
+    }
+  }
+
+  private OpenInode mayBeCounted(InodeId id) {
+    while (true) {
+      OpenInode inode = table.computeIfAbsent(id, this::entry);
+      if (inode.mayBeCounted()) {
+        return inode;
+      }
+      table.remove(id, inode);
+    }
+  }
+
+  private static void register(OpenInode inode) {
+    try {
+      inode.register();
+    } catch (FsException e) {
+      LOG.debug("inode {} stays open under its lease: {}", inode.id(), e.getMessage());
+    }
+  }
+
   /**
    * Adds to the service's attributes the access time of reads through this node. stat(2) shows the
    * result.
@@ -212,13 +236,12 @@ final class OpenInodes implements AutoCloseable {
     reads.cancel(id);
   }
 
-  /** See {@link CloseQueue#forget}. */
+  /** The inode may have changed. */
   void forget(InodeId id) {
     OpenInode inode = table.get(id);
     if (inode != null) {
       inode.accessTime().changed();
     }
-    closeQueue.forget(id);
   }
 
   /**
@@ -256,7 +279,6 @@ final class OpenInodes implements AutoCloseable {
       inode.privileges().forget();
       inode.accessTime().changed();
     }
-    closeQueue.forgetAll();
   }
 
   /** Runs the task in a second, unless this object is closed before. */
@@ -297,7 +319,6 @@ final class OpenInodes implements AutoCloseable {
         id,
         metadata,
         regions,
-        lingering,
         policy,
         keeper,
         new AccessTime(accessTimes, time -> reads.add(id, time)),
@@ -344,9 +365,8 @@ final class OpenInodes implements AutoCloseable {
   }
 
   private void release(OpenInode inode, boolean write) {
-    if (!inode.leave(write) || closed || !closeQueue.linger(inode)) {
-      closeQueue.settle(inode);
-    }
+    inode.leave(write);
+    closeQueue.settle(inode);
   }
 
   private void reopen(OpenInode inode) {
@@ -416,6 +436,7 @@ final class OpenInodes implements AutoCloseable {
    * close ends the node's open at the service, so the file has to be opened again.
    */
   private static final class Creation {
+    private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final Set<InodeId> closing = ConcurrentHashMap.newKeySet();
     private final Set<InodeId> recalled = ConcurrentHashMap.newKeySet();
     private volatile boolean allRecalled;

@@ -182,6 +182,9 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void lock(LockRequest request, boolean wait) {
+    if (request.kind() != LockRequest.Kind.UNLOCK) {
+      hold.inode().register();
+    }
     locks.lock(request, wait, backing() == null);
   }
 

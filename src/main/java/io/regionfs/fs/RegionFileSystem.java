@@ -93,6 +93,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
             this::refresh);
     this.placement = new Placement(metadata, new HomeChoice(metadata, regions, self));
     metadata.onForget(new Forgetting());
+    metadata.onDoubtfulOpens(inodes::doubt);
   }
 
   @Override
@@ -460,7 +461,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     keeper.kernel(listener);
   }
 
-  /** Closes files that linger, then tells the listener. */
+  /** Tells the open files, then the listener. */
   private final class Forgetting implements Metadata.ForgetListener {
     @Override
     public void forget(InodeId inode) {

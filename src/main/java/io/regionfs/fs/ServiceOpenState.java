@@ -20,6 +20,9 @@ import org.slf4j.LoggerFactory;
  * The service counts each of them once per node. This class begins and ends them, and in the right
  * order with them what depends on them: the {@link OpenRegion} and the known privileges.
  *
+ * <p>An open for reading under a lease needs no record ({@link Metadata#openUnderLease}). It gets
+ * one when the file is opened for writing or locked, or when the lease is recalled.
+ *
  * <p>After a call whose outcome is unknown (interrupted, timed out), this state is unknown too,
  * until the call is repeated. Repeating it does no harm, since opening twice has the same effect as
  * opening once.
@@ -43,6 +46,9 @@ final class ServiceOpenState {
   private final Consumer<InodeId> ending;
   private Standing open = Standing.NONE;
   private Standing session = Standing.NONE;
+
+  /** Whether the file is open under a lease. */
+  private boolean leased;
 
   /**
    * @param ending called with the inode before each call that ends an open or a write session
@@ -76,12 +82,27 @@ final class ServiceOpenState {
     return session != Standing.NONE;
   }
 
+  boolean isLeased() {
+    return leased;
+  }
+
   /**
-   * Whether the inode is certainly open at the service and without a write session. Its close can
-   * then wait.
+   * When this returns, the inode lives until {@link #endAll}: it is open under a lease, or as after
+   * {@link #register}.
+   *
+   * @return the attributes by which the inode was opened; null if it was open before
    */
-  boolean mayLinger() {
-    return open == Standing.HELD && session == Standing.NONE;
+  @Nullable Attributes begin(boolean write) {
+    if (!write && leased) {
+      return null;
+    }
+    Attributes known = write || mayBeOpen() ? null : metadata.openUnderLease(id);
+    if (known == null) {
+      return register(write);
+    }
+    leased = true;
+    region.learn(known);
+    return known;
   }
 
   /**
@@ -90,7 +111,7 @@ final class ServiceOpenState {
    *
    * @return the attributes in the service's answer; null if no call was needed
    */
-  @Nullable Attributes begin(boolean write) {
+  @Nullable Attributes register(boolean write) {
     if (open == Standing.HELD && (!write || session == Standing.HELD)) {
       if (write) {
         region.makeIfFirst();
@@ -132,15 +153,31 @@ final class ServiceOpenState {
   void resume(boolean write) {
     lapse();
     try {
-      begin(write);
+      register(write);
     } catch (FsException e) {
       if (e.errno() != Errno.ENOENT) {
         throw e;
       }
       LOG.warn("inode {} is gone since this node's lease ran out: {}", id, e.getMessage());
       region.lose();
+      endLeased();
       end();
     }
+  }
+
+  /** Ends the open under a lease, if there is one. Makes no call. */
+  void endLeased() {
+    if (leased) {
+      leased = false;
+      if (metadata.closeUnderLease(id)) {
+        mayBeCounted();
+      }
+    }
+  }
+
+  /** The service may count an open that this node has not asked for. */
+  void mayBeCounted() {
+    open = mayBeOpen() ? open : Standing.UNKNOWN;
   }
 
   /** The service may have forgotten the open and the write session. */
@@ -169,6 +206,7 @@ final class ServiceOpenState {
   }
 
   private void joined(boolean write) {
+    endLeased();
     open = Standing.HELD;
     session = write ? Standing.HELD : session;
   }

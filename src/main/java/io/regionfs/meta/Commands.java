@@ -22,6 +22,7 @@ final class Commands {
 
   private final LeaderCalls calls;
   private final NodeCache cache;
+  private final LeasedOpens leasedOpens;
   private final Requesters requesters = new Requesters();
   private volatile DelegatedDirectories delegated = DelegatedDirectories.NONE;
   private volatile NodeId self = NodeId.NONE;
@@ -32,7 +33,8 @@ final class Commands {
     Operation.Builder of(NodeId node);
   }
 
-  Commands(LeaderCalls calls, NodeCache cache) {
+  Commands(LeaderCalls calls, NodeCache cache, LeasedOpens leasedOpens) {
+    this.leasedOpens = leasedOpens;
     this.calls = calls;
     this.cache = cache;
   }
@@ -99,7 +101,12 @@ final class Commands {
       delegated.request(operation.getCreateBuilder());
     }
     Request.Builder request = request().setOperation(operation);
-    forgotten.forEach(inode -> request.addForgotten(inode.value()));
+    for (InodeId inode : forgotten) {
+      // The service has to recall a file that is open under its lease, to hear of the open.
+      if (operation.hasOpen() || !leasedOpens.contains(inode)) {
+        request.addForgotten(inode.value());
+      }
+    }
     Reply reply = command(request);
     if (operation.getCreate().getDelegateTo() != 0) {
       delegated.requested(
@@ -138,17 +145,19 @@ final class Commands {
    * no node.
    *
    * <p>The service refuses a node whose lease has run out with ESTALE. {@link Membership} notices
-   * this at the next renewal and joins again. Until then, this method repeats the command.
+   * this at the next renewal and joins again. Until then, this method repeats the command. While
+   * the lease holds, ESTALE has another reason: the file has ended with its process.
    */
   Reply sendAsMember(NodeOperation operation, @Nullable InodeId touched) {
     while (true) {
       if (self.equals(NodeId.NONE)) {
         throw new FsException(Errno.ENOTCONN, "not a member of a cluster");
       }
+      long memberUntil = System.nanoTime() + cache.leasedNanos();
       try {
         return send(operation.of(self), touched);
       } catch (FsException e) {
-        if (e.errno() != Errno.ESTALE || closed) {
+        if (e.errno() != Errno.ESTALE || closed || memberUntil - System.nanoTime() > 0) {
           throw e;
         }
       }

@@ -185,6 +185,7 @@ public final class Membership implements AutoCloseable {
             .setFollowsFiles(true)
             .setKnowsCopies(true)
             .setStaysForCopies(true)
+            .setOpensUnderLeases(true)
             .setIncarnation(incarnation)
             .setVersion(Release.version());
     if (identity.origin != null) {
@@ -354,6 +355,7 @@ public final class Membership implements AutoCloseable {
     } else {
       renewedAt = sent;
       metadata.cache().extend(renewed.getTerm(), sent, cacheLeaseNanos(joined));
+      metadata.leasedOpens().renewed(renewed);
     }
     if (renewed.getDeadInodesCount() > 0 && dropping.compareAndSet(false, true)) {
       callbacks.execute(() -> drop(renewed, listener));

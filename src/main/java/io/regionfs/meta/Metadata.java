@@ -9,6 +9,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import java.time.Instant;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -124,12 +125,27 @@ public interface Metadata extends AutoCloseable {
   Attributes open(InodeId inode, boolean write);
 
   /**
-   * Opens many files for reading, as {@link #open} does. Files that cannot be opened like this are
-   * left out of the answer.
+   * Opens a file for reading without a call, if this node has a lease on it. The file then lives as
+   * after {@link #open}, until {@link #closeUnderLease}. A lock needs {@link #open}. A node has at
+   * most one such open of a file.
    *
-   * @return the attributes of those files that are open now
+   * @return the file's attributes; null if it has to be opened by {@link #open}
    */
-  List<Attributes> openAll(List<InodeId> files);
+  @Nullable Attributes openUnderLease(InodeId file);
+
+  /**
+   * Ends an open of {@link #openUnderLease}, without a call.
+   *
+   * @return whether the service has heard of the open. Then {@link #close} has to follow.
+   */
+  boolean closeUnderLease(InodeId file);
+
+  /**
+   * Sets the one listener for files of which the service may not know whether this node has them
+   * open. Its owner calls {@link #close} for those that are not open, and {@link #open} for those
+   * that are open under a lease. The listener itself must not wait.
+   */
+  void onDoubtfulOpens(Consumer<List<InodeId>> listener);
 
   /**
    * Ends this node's write session. Commits {@code stat}, the values from the home, unless another

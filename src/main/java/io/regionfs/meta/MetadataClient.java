@@ -29,6 +29,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -51,12 +52,10 @@ public final class MetadataClient implements Metadata {
 
   private final LeaderCalls calls;
   private final NodeCache cache = new NodeCache();
+  private final LeasedOpens leasedOpens = new LeasedOpens(cache);
   private final Commands commands;
   private final CachedQueries queries;
   private final LockCalls locks;
-
-  /** Whether the service knows the operation of {@link #openAll}, as far as this client knows. */
-  private volatile boolean opensTogether = true;
 
   private final KnownNodes known = new KnownNodes(this::tryToListNodes, this::nodes);
 
@@ -71,7 +70,7 @@ public final class MetadataClient implements Metadata {
   /** The caller closes the replicas, after this client. */
   public MetadataClient(Replicas replicas, MetadataClientOptions options) {
     this.calls = new LeaderCalls(replicas, options);
-    this.commands = new Commands(calls, cache);
+    this.commands = new Commands(calls, cache, leasedOpens);
     this.locks = new LockCalls(commands);
     this.queries =
         new CachedQueries(cache, this::answer, inode -> commands.delegated().holds(inode));
@@ -179,22 +178,18 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
-  public List<Attributes> openAll(List<InodeId> files) {
-    List<InodeId> others =
-        files.stream().filter(file -> !commands.delegated().holds(file)).toList();
-    if (others.isEmpty() || !opensTogether) {
-      return List.of();
-    }
-    try {
-      Reply reply = commands.sendAsMember(node -> Operations.openFiles(others, node), null);
-      return reply.getOpened().getAttributesList().stream().map(Messages::attributes).toList();
-    } catch (FsException e) {
-      if (e.errno() != Errno.EINVAL) {
-        throw e;
-      }
-      opensTogether = false; // an older service, which does not know this operation
-      return List.of();
-    }
+  public @Nullable Attributes openUnderLease(InodeId file) {
+    return leasedOpens.open(file);
+  }
+
+  @Override
+  public boolean closeUnderLease(InodeId file) {
+    return leasedOpens.close(file);
+  }
+
+  @Override
+  public void onDoubtfulOpens(Consumer<List<InodeId>> listener) {
+    leasedOpens.listen(listener);
   }
 
   @Override
@@ -439,6 +434,10 @@ public final class MetadataClient implements Metadata {
 
   LockCalls locks() {
     return locks;
+  }
+
+  LeasedOpens leasedOpens() {
+    return leasedOpens;
   }
 
   NodeCache cache() {

@@ -117,6 +117,11 @@ final class NodeCache {
     return left > 0 && find(inode, CachedInode::attributes) != null ? left : 0;
   }
 
+  /** The latest term that the node has heard of. */
+  long term() {
+    return store.term();
+  }
+
   /** The number of cached inodes. */
   long size() {
     return store.size();

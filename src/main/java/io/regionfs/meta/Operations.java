@@ -16,7 +16,6 @@ import io.regionfs.proto.ExportFile;
 import io.regionfs.proto.Link;
 import io.regionfs.proto.MoveFile;
 import io.regionfs.proto.Open;
-import io.regionfs.proto.OpenFiles;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Remove;
 import io.regionfs.proto.RemoveXattr;
@@ -128,12 +127,6 @@ final class Operations {
   static Operation.Builder close(
       InodeId inode, NodeId node, @Nullable RegionStat stat, @Nullable Instant readAt) {
     return Operation.newBuilder().setClose(message(inode, node, stat, readAt));
-  }
-
-  static Operation.Builder openFiles(List<InodeId> inodes, NodeId node) {
-    OpenFiles.Builder files = OpenFiles.newBuilder().setNode(node.value());
-    inodes.forEach(inode -> files.addInodes(inode.value()));
-    return Operation.newBuilder().setOpenFiles(files);
   }
 
   static Operation.Builder closeFiles(List<Closing> closings, NodeId node) {

@@ -17,11 +17,13 @@ import java.util.function.Supplier;
 
 /**
  * Answers recalls of the metadata service. It answers after the node's cache and its {@link
- * Metadata.ForgetListener} have dropped the inodes. A recall also lists the locks that have been
- * granted to waiting requests of this node.
+ * Metadata.ForgetListener} have dropped the inodes. The answer lists those that are open under a
+ * lease ({@link LeasedOpens}). A recall also lists the locks that have been granted to waiting
+ * requests of this node.
  */
 public final class RecallHandler implements RpcHandler, AutoCloseable {
   private final NodeCache cache;
+  private final LeasedOpens opens;
   private final LockCalls locks;
   private final Supplier<DelegatedDirectories> delegated;
   private final ExecutorService executor =
@@ -30,6 +32,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
   /** Serves the cache of this client. The caller closes the client. */
   public RecallHandler(MetadataClient metadata) {
     this.cache = metadata.cache();
+    this.opens = metadata.leasedOpens();
     this.locks = metadata.locks();
     this.delegated = metadata::delegated;
   }
@@ -49,13 +52,13 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
   }
 
   private void answer(Recall recall, RpcResponder responder) {
+    List<InodeId> inodes = recall.getInodesList().stream().map(InodeId::new).toList();
     try {
       if (recall.getAccessTimesCount() > 0) {
         cache.accessed(recall.getAccessTimesList());
         responder.reply(Reply.getDefaultInstance());
         return;
       }
-      List<InodeId> inodes = recall.getInodesList().stream().map(InodeId::new).toList();
       cache.recalled(recall.getTerm(), inodes);
       if (recall.getAll()) {
         cache.forgetAll();
@@ -67,7 +70,8 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
       responder.reply(Refusal.of(Errno.EIO, "could not forget: " + e));
       return;
     }
-    responder.reply(Reply.getDefaultInstance());
+    List<Long> open = recall.getAll() ? opens.reportAll() : opens.report(inodes);
+    responder.reply(Reply.newBuilder().addAllLeasedOpens(open).build());
   }
 
   /** Refuses all further recalls. Close the {@link Membership} first. */

@@ -22,6 +22,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
@@ -61,6 +62,10 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>The node that sends a command</b> gets no recall of the inodes that it dropped before it
  *       sent the command. Until it has the command's reply, it keeps no answers to queries about
  *       these inodes.
+ *   <li><b>Files that are open under a lease.</b> A node may open a file on which it has a lease
+ *       without a call. So a grant leaves the table only by a recall, or by a command of the node
+ *       that says that it has dropped the inode; a node does not say so of such a file. See {@link
+ *       RemovalFences}.
  *   <li><b>Nodes that write a file</b> count as holders of a lease on it when it gets a set-user-id
  *       bit, a set-group-id bit or a capability. A write removes these, and the nodes do not ask
  *       before each write whether there are any.
@@ -108,6 +113,7 @@ final class CacheLeases implements AutoCloseable {
   private final @Nullable Recaller recaller;
   private final @Nullable AccessTimeNotifier accessTimes;
   private final DelegationRecalls delegations;
+  private final RemovalFences fences;
 
   /** The commands in progress. A repeated command gets the reply of the first. */
   private final Map<Caller, Call> calls = new ConcurrentHashMap<>();
@@ -143,6 +149,7 @@ final class CacheLeases implements AutoCloseable {
       Replica replica,
       @Nullable NodeCalls nodes,
       DelegationRecalls delegations,
+      ProxyOpens opens,
       InstantSource clock,
       int mostGrants,
       ServiceMetrics metrics) {
@@ -153,7 +160,9 @@ final class CacheLeases implements AutoCloseable {
     this.metrics = metrics;
     this.grants = new GrantTable(mostGrants);
     this.recalls = new RecallTracker(grants, cacheLease, COOLING, this::recallFrom);
-    this.recaller = nodes == null ? null : new Recaller(term, recalls, nodes, this::now, metrics);
+    this.fences = new RemovalFences(replica, recalls, opens, this::now);
+    this.recaller =
+        nodes == null ? null : new Recaller(term, recalls, nodes, opens, this::now, metrics);
     this.accessTimes =
         nodes == null
             ? null
@@ -237,7 +246,7 @@ final class CacheLeases implements AutoCloseable {
     if (holder == null || !namespace.nodes().isLiving(request.getNode())) {
       return reply;
     }
-    return granted(reply, holder, AffectedInodes.keepable(namespace, query, reply), now);
+    return granted(namespace, reply, holder, AffectedInodes.keepable(namespace, query, reply), now);
   }
 
   /**
@@ -256,26 +265,36 @@ final class CacheLeases implements AutoCloseable {
     return page == null ? reply : reply.toBuilder().setPage(page).build();
   }
 
-  private Reply granted(Reply reply, LeaseHolder holder, List<Long> inodes, long now) {
+  private Reply granted(
+      Namespace namespace, Reply reply, LeaseHolder holder, List<Long> inodes, long now) {
     // A page has left room for its grants.
     int most = reply.hasPage() ? RpcTransport.MAX_CALL_BYTES : RpcTransport.MAX_MESSAGE_BYTES;
     int room = most - ENVELOPE_BYTES - reply.getSerializedSize();
-    Grant.@Nullable Builder grant = null;
+    List<Long> granted = new ArrayList<>(inodes.size());
     for (long inode : inodes) {
       if (reply.getDelegatedList().contains(inode)) {
         continue;
       }
       room -= BYTES_PER_GRANT;
       if (room >= 0 && recalls.isCool(inode, now) && grants.add(inode, holder.number())) {
-        grant = grant == null ? Grant.newBuilder().setTerm(term) : grant;
-        grant.addInodes(inode);
+        granted.add(inode);
       }
     }
-    if (grant == null) {
+    Set<Long> fenced = granted.isEmpty() ? Set.of() : fences.fenced(namespace, holder.node());
+    granted.removeIf(fenced::contains); // what stays in the table costs a recall at most
+    if (granted.isEmpty()) {
       return reply;
     }
-    metrics.granted(grant.getInodesCount());
-    return reply.toBuilder().setGrant(grant).build();
+    metrics.granted(granted.size());
+    return reply.toBuilder()
+        .setGrant(Grant.newBuilder().setTerm(term).addAllInodes(granted))
+        .build();
+  }
+
+  /** See {@link RemovalFences#guard}. */
+  CompletableFuture<Reply> guard(
+      Request request, Operation operation, Supplier<CompletableFuture<Reply>> proposal) {
+    return fences.guard(request, operation, proposal);
   }
 
   /**

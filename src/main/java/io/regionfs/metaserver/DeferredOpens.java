@@ -11,7 +11,7 @@ import java.util.Map;
  * Opens and closes of read-only files that were answered while the log had no room. So files can be
  * read although the log is full. These operations enter the log before the next command that it
  * accepts, so a file is not removed while a node reads it. The list is lost when the leader's term
- * ends; then a file may be removed while it is read.
+ * ends; then a file may be removed while it is read, unless it is open under a lease.
  *
  * <p>Not safe for use by several threads.
  */
@@ -58,6 +58,11 @@ final class DeferredOpens {
               Operation.newBuilder().setClose(close).build());
     }
     return all;
+  }
+
+  /** Adds an open that cannot be refused, because the node has the file open already. */
+  void oweAnyway(Operation open) {
+    deferred.put(new Reader(open.getOpen().getInode(), open.getOpen().getNode()), open);
   }
 
   private boolean owe(Reader reader, Operation operation) {

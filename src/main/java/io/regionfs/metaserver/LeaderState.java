@@ -32,6 +32,7 @@ final class LeaderState implements AutoCloseable {
   private final NodeMembership members;
   private final ClientLeases clients;
   private final CacheLeases caches;
+  private final ProxyOpens opens;
   private final DelegationRecalls delegations;
   private final AcquisitionPolicy acquisitions;
   private final Replica replica;
@@ -59,6 +60,7 @@ final class LeaderState implements AutoCloseable {
     this.acquisitions =
         new AcquisitionPolicy(replica, () -> nanos(clocks.lease()), options.sharedPause());
     this.delegations = new DelegationRecalls(term, replica, nodes, acquisitions::returned);
+    this.opens = new ProxyOpens(replica, proposals);
     this.caches =
         new CacheLeases(
             term,
@@ -66,6 +68,7 @@ final class LeaderState implements AutoCloseable {
             replica,
             nodes,
             delegations,
+            opens,
             clocks.lease(),
             CacheLeases.MOST_GRANTS,
             metrics);
@@ -77,7 +80,15 @@ final class LeaderState implements AutoCloseable {
     Leases leases = new Leases(options.lease(), clocks.lease());
     this.members =
         new NodeMembership(
-            options, term, replica, proposals, leases, caches, nodes, this::lookForUnsettled);
+            options,
+            term,
+            replica,
+            proposals,
+            leases,
+            caches,
+            opens,
+            nodes,
+            this::lookForUnsettled);
     this.clients = new ClientLeases(options.sessionLease(), replica, proposals, clocks.lease());
   }
 
@@ -191,8 +202,8 @@ final class LeaderState implements AutoCloseable {
 
   /** Proposes the command again when delegated directories that it needs have been returned. */
   private CompletableFuture<Reply> proposeChecked(Request request, Operation operation) {
-    return proposals
-        .propose(request, operation)
+    return caches
+        .guard(request, operation, () -> proposals.propose(request, operation))
         .thenCompose(
             reply -> {
               if (waitsForReturn(reply)) {
@@ -271,6 +282,7 @@ final class LeaderState implements AutoCloseable {
       lookForUnsettled(); // files in delegated directories could not be settled before
     }
     caches.changed(command, reply, changes);
+    opens.applied(command, reply);
     if (lockNotices != null) {
       lockNotices.applied(changes);
     }

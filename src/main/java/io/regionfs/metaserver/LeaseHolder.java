@@ -3,7 +3,9 @@ package io.regionfs.metaserver;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -25,10 +27,17 @@ final class LeaseHolder {
    */
   private final Deque<Debt> deferred = new ArrayDeque<>();
 
+  /** How often each inode occurs in {@link #deferred}. */
+  private final Map<Long, Integer> owed = new HashMap<>();
+
   private int sending;
 
+  /** Whether the node has not answered the recall of its grants of earlier terms. */
+  private boolean owesAll;
+
   /**
-   * The change that waits until the node has dropped its grants of earlier terms; null when it has.
+   * The change that waits until the node has dropped its grants of earlier terms; null when it does
+   * not wait any longer.
    */
   private @Nullable PendingChange earlierTerms;
 
@@ -109,6 +118,7 @@ final class LeaseHolder {
     if (deferred.isEmpty()) {
       owesSince = now;
     }
+    owed.merge(inode, 1, Integer::sum);
     if (isOver(now)) {
       deferred.addLast(new Debt(inode, null));
     } else {
@@ -123,6 +133,7 @@ final class LeaseHolder {
    */
   void oweEarlierTerms(PendingChange hold, long end) {
     hold.waitForNode();
+    owesAll = true;
     earlierTerms = hold;
     earlierTermsEnd = end;
   }
@@ -141,12 +152,17 @@ final class LeaseHolder {
   }
 
   boolean owes() {
-    return earlierTerms != null || !deferred.isEmpty();
+    return owesAll || !deferred.isEmpty();
+  }
+
+  /** Whether the node has not answered a recall that includes this inode. */
+  boolean owes(long inode) {
+    return owesAll || owed.containsKey(inode);
   }
 
   /** Returns the inodes for the next recall. An empty list recalls all grants of earlier terms. */
   List<Long> nextRecall() {
-    sendingAll = earlierTerms != null;
+    sendingAll = owesAll;
     if (sendingAll) {
       return List.of();
     }
@@ -164,9 +180,10 @@ final class LeaseHolder {
     }
     List<PendingChange> waiting = new ArrayList<>();
     for (int i = 0; i < sending; i++) {
-      PendingChange hold = deferred.removeFirst().hold;
-      if (hold != null) {
-        waiting.add(hold);
+      Debt debt = deferred.removeFirst();
+      owed.computeIfPresent(debt.inode, (inode, count) -> count == 1 ? null : count - 1);
+      if (debt.hold != null) {
+        waiting.add(debt.hold);
       }
     }
     sending = 0;
@@ -179,6 +196,11 @@ final class LeaseHolder {
    * term.
    */
   List<PendingChange> forgotEarlierTerms() {
+    owesAll = false;
+    return stopWaitingForEarlierTerms();
+  }
+
+  private List<PendingChange> stopWaitingForEarlierTerms() {
     PendingChange waiting = earlierTerms;
     earlierTerms = null;
     return waiting == null ? List.of() : List.of(waiting);
@@ -186,12 +208,12 @@ final class LeaseHolder {
 
   /**
    * Returns the changes that need not wait for this node any longer, once for each inode. Recalls
-   * of inodes are still sent until the node answers.
+   * are still sent until the node answers, because the answer tells which files it has open.
    */
   List<PendingChange> stopWaiting(long now) {
     List<PendingChange> waiting = new ArrayList<>();
     if (earlierTerms != null && earlierTermsEnd <= now) {
-      waiting.addAll(forgotEarlierTerms());
+      waiting.addAll(stopWaitingForEarlierTerms());
     }
     if (isOver(now)) {
       deferred.stream().map(debt -> debt.hold).filter(Objects::nonNull).forEach(waiting::add);

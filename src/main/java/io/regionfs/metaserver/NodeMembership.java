@@ -54,6 +54,7 @@ final class NodeMembership {
   private final Proposals proposals;
   private final Leases leases;
   private final CacheLeases caches;
+  private final ProxyOpens opens;
   private final NodeAdmission admission;
 
   /** Runs after a node has joined or left. */
@@ -66,11 +67,13 @@ final class NodeMembership {
       Proposals proposals,
       Leases leases,
       CacheLeases caches,
+      ProxyOpens opens,
       @Nullable NodeCalls nodes,
       Runnable changed) {
     this.admission = new NodeAdmission(replica, leases, options.cacheLease(), nodes);
     this.changed = changed;
     this.caches = caches;
+    this.opens = opens;
     this.options = options;
     this.term = term;
     this.replica = replica;
@@ -150,6 +153,7 @@ final class NodeMembership {
                     .addAllDeadInodes(namespace.inodes().dead(node, MAX_DEAD_INODES))
                     .setNodesVersion(namespace.nodes().version())
                     .setTerm(term));
+    answer.setAllowsLeasedOpens(true).addAllCountedOpens(opens.toConfirm(node));
     if (quotasVersion() != renew.getQuotasVersion()) {
       QuotaNotice quotas = replica.read(namespace -> notice(namespace.inodes().quotas()));
       answer.setQuotas(quotas);

@@ -18,6 +18,7 @@ import io.regionfs.proto.Request;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Iterator;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.BooleanSupplier;
@@ -132,6 +133,17 @@ final class Proposals {
     return true;
   }
 
+  /**
+   * Proposes opens for reading on behalf of nodes. If there is no room for them now, they enter the
+   * log before the next command that it takes.
+   */
+  synchronized void proposeOpens(List<Operation> opens) {
+    opens.forEach(deferred::oweAnyway);
+    if (admission.refusal(opens.get(0)).isEmpty()) {
+      var unused = sendDeferred();
+    }
+  }
+
   private synchronized CompletableFuture<Reply> propose(Command.Builder command) {
     String refusal = admission.refusal(command.getOperation());
     return refusal.isEmpty()
@@ -141,13 +153,20 @@ final class Proposals {
 
   @GuardedBy("this")
   private CompletableFuture<Reply> sendAfterDeferred(Command.Builder command) {
+    CompletableFuture<Reply> refused = sendDeferred();
+    return refused == null ? send(command) : refused;
+  }
+
+  /** Returns the outcome of the first operation that the log refuses; null if it takes all. */
+  @GuardedBy("this")
+  private @Nullable CompletableFuture<Reply> sendDeferred() {
     for (Iterator<Operation> due = deferred.all(); due.hasNext(); due.remove()) {
       CompletableFuture<Reply> outcome = send(Command.newBuilder().setOperation(due.next()));
       if (!isTaken(outcome)) {
         return outcome;
       }
     }
-    return send(command);
+    return null;
   }
 
   private static boolean isTaken(CompletableFuture<Reply> outcome) {

@@ -185,6 +185,41 @@ final class RecallTracker {
   }
 
   /**
+   * Recalls files before a command is proposed. The replica's lock is held.
+   *
+   * @param actor the node that sent the command
+   * @param dropped whether the actor has dropped this file itself and does not have it open
+   * @return what ends when no node can open the files under a lease any more
+   */
+  synchronized @Nullable PendingChange recallAhead(
+      List<Long> files, int actor, LongPredicate dropped, long now) {
+    if (closed) {
+      throw new NotLeading("this replica led before");
+    }
+    if (files.isEmpty() || (grants.size() == 0 && active.isEmpty())) {
+      return null;
+    }
+    PendingChange hold = new PendingChange(files);
+    for (long file : files) {
+      recall(file, hold, node -> node == actor && dropped.test(file), now);
+    }
+    followEarlier(hold);
+    return keep(hold);
+  }
+
+  /** For each member that has not answered a recall of some of these files: those files. */
+  synchronized Map<Integer, List<Long>> unanswered(List<Long> files) {
+    Map<Integer, List<Long>> found = new HashMap<>();
+    for (LeaseHolder holder : byNode.values()) {
+      List<Long> owed = holder.owes() ? files.stream().filter(holder::owes).toList() : List.of();
+      if (!owed.isEmpty()) {
+        found.put(holder.node(), owed);
+      }
+    }
+    return found;
+  }
+
+  /**
    * Returns what the reply waits for if the command had been applied before and its reply was found
    * in the state. The replica's lock is held.
    */
@@ -215,16 +250,21 @@ final class RecallTracker {
    */
   @GuardedBy("this")
   private void build(PendingChange hold, Operation operation, Reply reply) {
-    PendingChange all = earlierTerms;
-    if (all != null) {
-      hold.follow(all);
-    }
-    follow(hold, hold.inodes());
+    followEarlier(hold);
     if (AffectedInodes.mayTellOfAny(operation, reply)) {
       latest.values().forEach(hold::follow);
     } else {
       follow(hold, AffectedInodes.in(operation));
     }
+  }
+
+  /** Makes the new change wait for the earlier ones of its own inodes. */
+  private void followEarlier(PendingChange hold) {
+    PendingChange all = earlierTerms;
+    if (all != null) {
+      hold.follow(all);
+    }
+    follow(hold, hold.inodes());
   }
 
   private void follow(PendingChange hold, List<Long> inodes) {

@@ -17,7 +17,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends recalls to nodes. Each node has one thread and one call at a time, which contains all
- * recalls that are due. The call is repeated until the node answers.
+ * recalls that are due. The call is repeated until the node answers. The files that the answer
+ * lists as open are opened for the node before anything learns of the answer.
  */
 final class Recaller implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Recaller.class);
@@ -28,6 +29,7 @@ final class Recaller implements AutoCloseable {
   private final long term;
   private final RecallTracker recalls;
   private final NodeCalls nodes;
+  private final ProxyOpens opens;
   private final LongSupplier clock;
   private final ServiceMetrics metrics;
   private final ExecutorService executor =
@@ -37,12 +39,14 @@ final class Recaller implements AutoCloseable {
       long term,
       RecallTracker recalls,
       NodeCalls nodes,
+      ProxyOpens opens,
       LongSupplier clock,
       ServiceMetrics metrics) {
     this.metrics = metrics;
     this.term = term;
     this.recalls = recalls;
     this.nodes = nodes;
+    this.opens = opens;
     this.clock = clock;
   }
 
@@ -80,10 +84,15 @@ final class Recaller implements AutoCloseable {
     Recall recall =
         Recall.newBuilder().setTerm(term).addAllInodes(inodes).setAll(inodes.isEmpty()).build();
     @Nullable Reply reply = nodes.call(node, Request.newBuilder().setRecall(recall), ATTEMPT);
-    if (reply != null && reply.getErrno() != 0) {
-      LOG.warn("Node {} refuses a recall: {}", node, reply.getDetail());
+    if (reply == null) {
+      return false;
     }
-    return reply != null && reply.getErrno() == 0;
+    if (reply.getErrno() != 0) {
+      LOG.warn("Node {} refuses a recall: {}", node, reply.getDetail());
+      return false;
+    }
+    opens.open(node, reply.getLeasedOpensList());
+    return true;
   }
 
   /** Interrupts the threads and does not wait for their end. */

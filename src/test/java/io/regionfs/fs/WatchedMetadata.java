@@ -84,13 +84,7 @@ final class WatchedMetadata implements InvocationHandler {
     if (args == null) {
       return;
     }
-    if (call.equals("openAll") && result instanceof List<?> files) {
-      for (Object file : files) {
-        if (file instanceof Attributes one) {
-          opened(one.inode(), false);
-        }
-      }
-    } else if (args[0] instanceof List<?> closings) {
+    if (args[0] instanceof List<?> closings) {
       for (Object closing : closings) {
         if (closing instanceof Metadata.Closing one) {
           opens.remove(one.inode());

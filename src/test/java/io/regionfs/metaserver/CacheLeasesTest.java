@@ -300,7 +300,7 @@ class CacheLeasesTest extends ServiceFixture<ElectedLog> {
   @Test
   void aMoveIsSeenInBothDirectoriesAtOnce() {
     a.answers = false;
-    granted(a, lookup(directory, "f"));
+    granted(a, attributes(directory));
     List<Reply> moved =
         command(
             Operation.newBuilder()

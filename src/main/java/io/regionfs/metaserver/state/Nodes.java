@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,6 +66,11 @@ public final class Nodes {
 
     public boolean isLiving() {
       return living;
+    }
+
+    /** The inodes that the node has open. */
+    Stream<Long> opens() {
+      return opens.stream();
     }
   }
 

@@ -1,0 +1,106 @@
+package io.regionfs.meta;
+
+import io.regionfs.model.Attributes;
+import io.regionfs.model.FileType;
+import io.regionfs.model.InodeId;
+import io.regionfs.proto.RenewReply;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The files that this node has opened under a lease, without a call. The service recalls the lease
+ * before it removes such a file. The answer to the recall lists the file, and the service then
+ * opens it on behalf of this node. Every later answer lists it again, because an answer or a leader
+ * can be lost.
+ *
+ * <p>An open enters the table first and then checks the lease. Whoever ends the lease does that
+ * first and then reads the table. So one of them sees the other. Safe for use by many threads.
+ */
+final class LeasedOpens {
+  /** Further files are opened by a call. So the answer to a recall of everything fits a reply. */
+  private static final int MOST = 50_000;
+
+  private final NodeCache cache;
+
+  /** For each file: whether an answer has listed it. */
+  private final ConcurrentHashMap<InodeId, Boolean> files = new ConcurrentHashMap<>();
+
+  /** The last term whose leader has allowed such opens. An older service does not. */
+  private volatile long allowedTerm = -1;
+
+  private volatile Consumer<List<InodeId>> listener = files -> {};
+
+  LeasedOpens(NodeCache cache) {
+    this.cache = cache;
+  }
+
+  /** See {@link Metadata#onDoubtfulOpens}. */
+  void listen(Consumer<List<InodeId>> newListener) {
+    listener = newListener;
+  }
+
+  /** See {@link Metadata#openUnderLease}. */
+  @Nullable Attributes open(InodeId file) {
+    if (leased(file) == null || files.size() >= MOST) {
+      return null;
+    }
+    files.put(file, false);
+    Attributes attributes = leased(file);
+    if (attributes == null) {
+      files.remove(file);
+    }
+    return attributes;
+  }
+
+  private @Nullable Attributes leased(InodeId file) {
+    long term = cache.term();
+    Attributes known = term == allowedTerm ? cache.find(file, CachedInode::attributes) : null;
+    // A file without a name ends with its last close, which recalls nothing.
+    boolean named = known != null && known.type() == FileType.FILE && known.links() > 0;
+    return named && cache.term() == term ? known : null;
+  }
+
+  /** See {@link Metadata#closeUnderLease}. */
+  boolean close(InodeId file) {
+    return Boolean.TRUE.equals(files.remove(file));
+  }
+
+  /** To be called after the cache has dropped the file. */
+  boolean contains(InodeId file) {
+    return files.containsKey(file);
+  }
+
+  /** Returns those of the recalled inodes that are open. The cache has dropped them before. */
+  List<Long> report(Collection<InodeId> recalled) {
+    List<Long> open = new ArrayList<>();
+    for (InodeId inode : recalled) {
+      if (files.replace(inode, true) != null) {
+        open.add(inode.value());
+      }
+    }
+    return open;
+  }
+
+  /** As {@link #report}, for a recall of everything. */
+  List<Long> reportAll() {
+    return report(files.keySet());
+  }
+
+  /** The service has renewed the lease, and the cache has heard of the term. */
+  void renewed(RenewReply reply) {
+    List<InodeId> doubtful;
+    if (reply.getAllowsLeasedOpens()) {
+      allowedTerm = reply.getTerm();
+      doubtful = reply.getCountedOpensList().stream().map(InodeId::new).toList();
+    } else {
+      doubtful = List.copyOf(files.keySet()); // an older replica has taken over, and will not ask
+    }
+    if (!doubtful.isEmpty()) {
+      listener.accept(doubtful);
+    }
+  }
+}
