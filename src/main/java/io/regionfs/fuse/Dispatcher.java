@@ -34,6 +34,7 @@ final class Dispatcher implements AutoCloseable {
   private final LockHandlers locks;
   private final Interrupts interrupts;
   private final EstaleRetries retries;
+  private final PathWalks walks;
   private final @Nullable RootSquash rootSquash;
 
   /**
@@ -50,6 +51,7 @@ final class Dispatcher implements AutoCloseable {
     this.fileSystem = fileSystem;
     this.rootSquash = squashRoot ? new RootSquash(fileSystem, caches::isRefreshing) : null;
     this.retries = new EstaleRetries(fileSystem);
+    this.walks = new PathWalks(caches, retries);
     EntryReplies entries = new EntryReplies(fileSystem, caches);
     this.names = new NameHandlers(fileSystem, caches, entries, retries);
     FailedWrites failedWrites = new FailedWrites();
@@ -95,9 +97,12 @@ final class Dispatcher implements AutoCloseable {
         rootSquash.apply(opcode, in);
       }
       if (changesNamesOrAttributes(opcode)) {
-        fileSystem.onBehalfOf(in.caller(), () -> dispatch(opcode, in, out));
-      } else {
+        fileSystem.onBehalfOf(
+            in.caller(), () -> walks.serve(opcode, in, () -> dispatch(opcode, in, out)));
+      } else if (opcode == Opcode.READ || opcode == Opcode.WRITE) {
         dispatch(opcode, in, out);
+      } else {
+        walks.serve(opcode, in, () -> dispatch(opcode, in, out));
       }
       retries.done(in.thread(), opcode);
     } catch (FsException e) {

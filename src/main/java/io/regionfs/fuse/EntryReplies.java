@@ -2,12 +2,15 @@ package io.regionfs.fuse;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.KernelCaches;
+import io.regionfs.fuse.cache.NameGrant;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout.Entry;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Answers requests for a name with its inode. The kernel counts such an answer as a lookup of the
@@ -28,46 +31,69 @@ final class EntryReplies {
   }
 
   /** Sends an entry of a directory. */
-  void send(Reply out, InodeId directory, Supplier<Attributes> entry) {
+  void send(Reply out, InodeId directory, Name name, Supplier<Attributes> entry) {
     long mark = caches.mark(directory);
-    send(out, directory, mark, entry.get(), () -> out.send(Entry.END));
+    send(out, directory, name, mark, entry.get(), () -> out.send(Entry.END));
   }
 
   /** Sends an inode whose name the kernel may not cache. */
   void send(Reply out, Attributes inode) {
-    send(out, inode.inode(), KernelCaches.NOT_LEASED, inode, () -> out.send(Entry.END));
+    send(out, inode.inode(), null, KernelCaches.NOT_LEASED, inode, () -> out.send(Entry.END));
   }
 
   /**
    * Writes an entry to the reply, and has the reply sent.
    *
+   * @param name null if the inode has none
    * @param mark {@link KernelCaches#mark} of the directory, from before the filesystem was asked
    */
-  void send(Reply out, InodeId directory, long mark, Attributes found, Sender sender) {
+  void send(
+      Reply out,
+      InodeId directory,
+      @Nullable Name name,
+      long mark,
+      Attributes found,
+      Sender sender) {
     long inodeMark = caches.mark(found.inode());
     Attributes current = current(found, inodeMark);
     long now = caches.now();
-    caches.lookedUp(found.inode()); // from here to the reply, nothing waits for another host
+    // From here to the reply, nothing waits for another host.
+    boolean known = caches.lookedUp(found.inode());
     long nanos = current.atHome() ? 0 : caches.keepAttributes(found.inode(), inodeMark);
-    AttributeWriter.entry(out, current, caches.keepName(directory, mark), nanos);
-    finish(directory, found.inode(), now, sender);
+    NameGrant grant = keepName(directory, name, found.inode(), known, mark);
+    AttributeWriter.entry(out, current, grant.nanos(), nanos);
+    finish(grant, found.inode(), now, sender);
   }
 
   /** As {@link #send}, for a file that was made and opened by the same request. */
-  void sendCreated(Reply out, InodeId directory, long mark, Attributes made, Sender sender) {
+  void sendCreated(
+      Reply out,
+      InodeId directory,
+      @Nullable Name name,
+      long mark,
+      Attributes made,
+      Sender sender) {
     long now = caches.now();
-    caches.lookedUp(made.inode());
+    boolean known = caches.lookedUp(made.inode());
     long nanos = caches.keepNewAttributes(made.inode());
-    long nameNanos = caches.keepName(directory, mark);
-    AttributeWriter.entry(out, made, nameNanos, nameNanos > 0 ? nanos : 0);
-    finish(directory, made.inode(), now, sender);
+    NameGrant grant = keepName(directory, name, made.inode(), known, mark);
+    AttributeWriter.entry(out, made, grant.nanos(), grant.nanos() > 0 ? nanos : 0);
+    finish(grant, made.inode(), now, sender);
   }
 
-  private void finish(InodeId directory, InodeId inode, long now, Sender sender) {
-    if (!sender.send()) {
-      caches.forgotten(inode, 1);
+  private NameGrant keepName(
+      InodeId directory, @Nullable Name name, InodeId inode, boolean known, long mark) {
+    return name == null ? NameGrant.NONE : caches.keepName(directory, name, inode, known, mark);
+  }
+
+  private void finish(NameGrant grant, InodeId inode, long now, Sender sender) {
+    try {
+      if (!sender.send()) {
+        caches.forgotten(inode, 1);
+      }
+    } finally {
+      grant.sent();
     }
-    caches.sent(directory, now);
     caches.sent(inode, now);
   }
 

@@ -106,6 +106,17 @@ final class EstaleRetries {
     }
   }
 
+  /** Whether the kernel would repeat the thread's call: it has not done so lately. */
+  boolean mayRestart(int thread) {
+    Retry retry = current(thread);
+    return retry == null || retry.done;
+  }
+
+  /** The thread gets ESTALE before its call has reached the request that it is made for. */
+  void restarts(int thread) {
+    begin(thread, Opcode.CREATE);
+  }
+
   /** Whether an inode of the request is gone, and not only a name. */
   private boolean isInodeGone(Request in, int opcode) {
     return switch (opcode) {

@@ -27,6 +27,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
 import io.regionfs.posix.Capabilities;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -105,13 +106,15 @@ final class FileHandlers implements AutoCloseable {
     int flags = in.int32(Create.FLAGS);
     long mark = caches.mark(in.node());
     FileSystem.Created created = createNew(in, flags);
-    send(out, in.node(), mark, created);
+    send(out, in.node(), in.name(Create.NAME), mark, created);
   }
 
-  private void send(Reply out, InodeId directory, long mark, FileSystem.Created created) {
+  private void send(
+      Reply out, InodeId directory, @Nullable Name name, long mark, FileSystem.Created created) {
     entries.sendCreated(
         out,
         directory,
+        name,
         mark,
         created.attributes(),
         () -> sendOpened(out, Entry.END, created.file()));
@@ -148,7 +151,7 @@ final class FileHandlers implements AutoCloseable {
     int mode = in.int32(Create.MODE) & PERMISSION_BITS;
     FileSystem.Created created =
         fileSystem.createUnnamed(in.node(), mode, in.int32(Create.FLAGS), in.caller(Create.UMASK));
-    send(out, in.node(), KernelCaches.NOT_LEASED, created);
+    send(out, in.node(), null, KernelCaches.NOT_LEASED, created);
   }
 
   private boolean sendOpened(Reply out, int at, OpenFile file) {

@@ -3,6 +3,7 @@ package io.regionfs.fuse;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenDirectory;
 import io.regionfs.fuse.cache.KernelCaches;
+import io.regionfs.fuse.cache.NameGrant;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout.Entry;
 import io.regionfs.fuse.protocol.Request;
@@ -27,6 +28,7 @@ import java.util.List;
 final class NameHandlers {
   private static final int TYPE_BITS = 0170000;
   private static final int PERMISSION_BITS = 07777;
+  private static final int RENAME_EXCHANGE = 2;
 
   private static final byte[] NO_DOTS = {};
   private static final byte[] DOT = {'.'};
@@ -53,17 +55,18 @@ final class NameHandlers {
       return;
     }
     InodeId directory = in.node();
+    Name name = in.name(Header.BYTES);
     long mark = caches.mark(directory);
     Attributes found;
     try {
-      found = retries.lookup(in, in.name(Header.BYTES));
+      found = retries.lookup(in, name);
     } catch (FsException e) {
-      if (e.errno() != Errno.ENOENT || !absent(out, directory, mark)) {
+      if (e.errno() != Errno.ENOENT || !absent(out, directory, name, mark)) {
         throw e;
       }
       return;
     }
-    entries.send(out, directory, mark, found, () -> out.send(Entry.END));
+    entries.send(out, directory, name, mark, found, () -> out.send(Entry.END));
   }
 
   /**
@@ -89,14 +92,16 @@ final class NameHandlers {
     return parent.isEmpty() ? in.node() : parent.get(0);
   }
 
-  private boolean absent(Reply out, InodeId directory, long mark) {
-    long now = caches.now();
-    long nanos = caches.keepName(directory, mark);
-    if (nanos == 0) {
+  private boolean absent(Reply out, InodeId directory, Name name, long mark) {
+    NameGrant grant = caches.keepName(directory, name, null, false, mark);
+    if (grant.nanos() == 0) {
       return false;
     }
-    AttributeWriter.sendAbsent(out, nanos);
-    caches.sent(directory, now);
+    try {
+      AttributeWriter.sendAbsent(out, grant.nanos());
+    } finally {
+      grant.sent();
+    }
     return true;
   }
 
@@ -104,7 +109,7 @@ final class NameHandlers {
     Name name = in.name(Header.BYTES);
     byte[] target = in.string(Header.BYTES + name.length() + 1);
     entries.send(
-        out, in.node(), () -> fileSystem.makeSymlink(in.node(), name, target, in.caller()));
+        out, in.node(), name, () -> fileSystem.makeSymlink(in.node(), name, target, in.caller()));
   }
 
   void mknod(Request in, Reply out) {
@@ -120,6 +125,7 @@ final class NameHandlers {
     entries.send(
         out,
         parent,
+        name,
         () ->
             type == FileType.FILE
                 ? fileSystem.makeFile(parent, name, mode, caller)
@@ -130,13 +136,14 @@ final class NameHandlers {
     int mode = in.int32(Mkdir.MODE) & PERMISSION_BITS;
     Name name = in.name(Mkdir.NAME);
     Caller caller = in.caller(Mkdir.UMASK);
-    entries.send(out, in.node(), () -> fileSystem.makeDirectory(in.node(), name, mode, caller));
+    entries.send(
+        out, in.node(), name, () -> fileSystem.makeDirectory(in.node(), name, mode, caller));
   }
 
   void link(Request in, Reply out) {
     InodeId inode = in.inode(Link.INODE);
     Name name = in.name(Link.NAME);
-    entries.send(out, in.node(), () -> fileSystem.link(inode, in.node(), name));
+    entries.send(out, in.node(), name, () -> fileSystem.link(inode, in.node(), name));
   }
 
   void unlink(Request in, Reply out) {
@@ -163,11 +170,7 @@ final class NameHandlers {
     InodeId oldParent = in.node();
     InodeId newParent = in.inode(Rename.NEW_PARENT);
     fileSystem.rename(oldParent, oldName, newParent, newName, flags);
-    if (!oldParent.equals(newParent)) {
-      // The kernel would keep the name in the other directory for as long as it was given here.
-      caches.forget(oldParent);
-      caches.forget(newParent);
-    }
+    caches.renamed(oldParent, oldName, newParent, newName, (flags & RENAME_EXCHANGE) != 0);
     out.send();
   }
 }

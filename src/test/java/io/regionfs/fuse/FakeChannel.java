@@ -30,6 +30,9 @@ public final class FakeChannel implements FuseChannel {
   /** What {@link #tell} says: an errno, or 0. */
   public volatile int refusal;
 
+  /** Runs in {@link #tell}, after the notice was added. */
+  public volatile Runnable duringNotice = () -> {};
+
   /** What {@link #send} says: whether the kernel still wants replies. */
   volatile boolean wanted = true;
 
@@ -82,6 +85,7 @@ public final class FakeChannel implements FuseChannel {
     byte[] notice = new byte[bytes];
     Memory.get(address, notice, 0, bytes);
     notifier.add(ByteBuffer.wrap(notice).order(ByteOrder.nativeOrder()));
+    duringNotice.run();
     return refusal;
   }
 

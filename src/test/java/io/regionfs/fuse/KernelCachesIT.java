@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.posix.LibC;
 import io.regionfs.testing.Rounds;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -137,23 +138,59 @@ class KernelCachesIT {
     assertThat(hostB.asked()).isGreaterThan(before + 2);
   }
 
+  /** Changes beside d/e, by both hosts, with walks through it in between. */
+  private void changeNamesAround() throws IOException {
+    for (int i = 0; i < 100; i++) {
+      Path root = i % 2 == 0 ? b : a;
+      Path beside = Files.createDirectories(root.resolve("d/e/../n" + i));
+      assertThat(a.resolve("d/n" + i + "/f")).doesNotExist();
+      Files.move(
+          Files.createFile(beside.resolve("f")),
+          root.resolve("f"),
+          StandardCopyOption.REPLACE_EXISTING);
+      if (i % 10 == 0) {
+        hostA.listener().forgetAll(); // as after a change of the leader
+      }
+      assertThat(a.resolve("d/e")).isDirectory();
+    }
+  }
+
   @Test
-  void aProcessKeepsItsWorkingDirectory() {
+  void aMountInsideStaysWhileNamesChange() throws IOException {
     MountShell here = new MountShell(a);
-    MountShell there = new MountShell(b);
-    here.sh("mkdir -p d/e; mkdir other");
-    untilNothingIsAsked(hostA, here, "stat d/e other; ! test -e other/no");
-    assertThat(
-            here.sh(
-                "cd d/e; touch "
-                    + b.resolve("other/no")
-                    + "; stat "
-                    + a.resolve("other/no")
-                    + " >/dev/null; stat "
-                    + a.resolve("d/e")
-                    + " >/dev/null; /bin/pwd"))
-        .isEqualTo(a.resolve("d/e").toString());
-    there.sh("rmdir d/e");
+    here.sh("mkdir -p d/e && mount -t tmpfs -o size=1M inner d/e && echo inside > d/e/mark");
+    try {
+      changeNamesAround();
+      assertThat(here.sh("cat d/e/mark")).isEqualTo("inside");
+    } finally {
+      here.run("umount d/e");
+    }
+  }
+
+  @Test
+  void aProcessKeepsItsWorkingDirectoryWhileNamesChange() throws Exception {
+    new MountShell(a).sh("mkdir -p d/e");
+    Process asking =
+        new MountShell(a.resolve("d/e"))
+            .start(
+                """
+                exec python3 -c '
+                import os, select
+                print(flush=True)
+                seen = {os.getcwd()}
+                while not select.select([0], [], [], 0)[0]:
+                    seen.add(os.getcwd())
+                print(*seen)'
+                """);
+    try {
+      assertThat(asking.getInputStream().read()).isEqualTo('\n');
+      changeNamesAround();
+      asking.getOutputStream().close();
+      assertThat(new String(asking.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+          .isEqualTo(a.resolve("d/e") + "\n");
+    } finally {
+      asking.destroyForcibly().waitFor();
+    }
   }
 
   /** What {@code seen} should find: name to mode. */

@@ -41,7 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * What {@link KernelCaches} relies on: an answer that was on its way when its inode was forgotten
- * is not kept by the kernel, and a notice waits for no lock that a request holds.
+ * is not used by a later call, and a recall waits for no lock that a request holds.
  */
 @SuppressWarnings({
   "NullAway.Init", // JUnit sets up what the fields hold
@@ -222,7 +222,56 @@ class KernelPromisesIT {
     now.addAndGet(TimeUnit.SECONDS.toNanos(2)); // the directory is not busy any more
     assertThat(askedBy("stat nothing")).isPositive();
     LeasedHost.assumeThatTheKernelKeepsNames();
+    askedBy("stat nothing"); // dropping the name has also dropped the directory's attributes
     assertThat(askedBy("stat nothing")).as("kept otherwise").isZero();
+  }
+
+  /** The kernel renews a name that it has without the lock, so a notice can overtake the answer. */
+  @Test
+  void aNameRenewedAndReplacedMeanwhile() throws Exception {
+    MountShell shell = new MountShell(directory);
+    shell.sh("mkdir d; ln -s old d/link; ln -s new d/next");
+    host.listener().forgetAll();
+    assertThat(shell.sh("readlink d/link")).isEqualTo("old");
+    now.addAndGet(TimeUnit.SECONDS.toNanos(2));
+    InodeId parent = other.fileSystem().lookup(InodeId.ROOT, Name.of("d")).inode();
+    MountShell inside = new MountShell(directory.resolve("d"));
+    inside.sh("true"); // renews the name of the directory
+    CompletableFuture<MountShell.Result> renewing = held(Opcode.LOOKUP, inside, "test -L link");
+    CompletableFuture<Void> replaced =
+        CompletableFuture.runAsync(
+            () -> other.fileSystem().rename(parent, Name.of("next"), parent, Name.of("link"), 0));
+    replaced.get(SECONDS, TimeUnit.SECONDS);
+    CompletableFuture<String> meanwhile =
+        CompletableFuture.supplyAsync(() -> inside.sh("readlink link"));
+    gate.open.countDown();
+    renewing.get(SECONDS, TimeUnit.SECONDS);
+    assertThat(meanwhile.get(SECONDS, TimeUnit.SECONDS)).isEqualTo("new");
+    assertThat(inside.sh("readlink link")).isEqualTo("new");
+  }
+
+  /** mkdir(2) checks permissions with the directory locked, so no name can be dropped meanwhile. */
+  @Test
+  void aNameChangesWhileAProgramHoldsTheLock() throws Exception {
+    LeasedHost.assumeThatTheKernelKeepsNames();
+    MountShell shell = new MountShell(directory);
+    shell.sh("touch f; stat f");
+    CompletableFuture<MountShell.Result> making = held(Opcode.LOOKUP, shell, "mkdir d");
+    other.fileSystem().unlink(InodeId.ROOT, Name.of("f"));
+    gate.open.countDown();
+    // The clock of the caches stands still, so the name does not expire.
+    assertThat(making.get(SECONDS, TimeUnit.SECONDS)).isEqualTo(new MountShell.Result(0, ""));
+    assertThat(shell.sh("! test -e f && ls")).isEqualTo("d");
+  }
+
+  /** Starts a command, and returns when the reply to its first such request is being held up. */
+  private CompletableFuture<MountShell.Result> held(int opcode, MountShell shell, String command)
+      throws InterruptedException {
+    gate.hold(passing -> passing == opcode);
+    CompletableFuture<MountShell.Result> running =
+        CompletableFuture.supplyAsync(() -> shell.run(command));
+    assertThat(gate.arrived.await(SECONDS, TimeUnit.SECONDS)).as("request").isTrue();
+    return running;
   }
 
   @Test

@@ -1,11 +1,13 @@
 package io.regionfs.fuse.cache;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.Name;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records what the kernel may cache of some of the inodes, and until when. Expired records are
@@ -30,21 +32,17 @@ public final class KernelCacheShard {
   private static final int NAMES_UNTIL = 1;
 
   /**
-   * {@link KernelNotifier#now} when the kernel was last given a name of this directory to cache.
-   */
-  private static final int NAMES_GIVEN = 2;
-
-  /**
    * Names of this directory have changed recently: the kernel may not cache any before this time.
    */
-  private static final int BUSY_UNTIL = 3;
+  private static final int BUSY_UNTIL = 2;
 
   /** 1 if the kernel may have cached ACLs, else 0. They have no time limit. */
-  private static final int ACLS = 4;
+  private static final int ACLS = 3;
 
-  private static final int FIELDS = 5;
+  private static final int FIELDS = 4;
 
   private final KernelNotifier notifier;
+  private final KernelNames names;
 
   /** Counts how often attributes or names of any inode were dropped. */
   private volatile long drops;
@@ -82,7 +80,8 @@ public final class KernelCacheShard {
   @GuardedBy("this")
   private boolean full;
 
-  KernelCacheShard(KernelNotifier notifier) {
+  KernelCacheShard(KernelNotifier notifier, KernelNames names) {
+    this.names = names;
     this.notifier = notifier;
   }
 
@@ -91,9 +90,15 @@ public final class KernelCacheShard {
     return drops;
   }
 
-  /** The kernel gets an answer that it counts as a lookup of the inode. */
-  synchronized void lookedUp(long inode) {
+  /**
+   * The kernel gets an answer that it counts as a lookup of the inode.
+   *
+   * @return whether the kernel may know the inode already
+   */
+  synchronized boolean lookedUp(long inode) {
+    boolean known = lookups.contains(inode);
     lookups.add(inode);
+    return known;
   }
 
   /** The kernel has dropped this many lookups of the inode. */
@@ -105,11 +110,12 @@ public final class KernelCacheShard {
    * Records that the kernel may cache the attributes for this time.
    *
    * @param mark the value of {@link #drops} before the filesystem was asked
-   * @return false if the kernel may not cache them: they were dropped since then, or there is no
-   *     room
+   * @return false if the kernel may not cache them: they were dropped since then, the inode has
+   *     suspect names, or there is no room
    */
   synchronized boolean giveAttributes(long inode, long mark, long now, long nanos) {
-    int at = attributesDropped[stripe(inode)] <= mark ? claim(inode, now) : FULL;
+    boolean current = attributesDropped[stripe(inode)] <= mark && !names.hasSuspects(inode);
+    int at = current ? claim(inode, now) : FULL;
     if (at == FULL) {
       return false;
     }
@@ -117,17 +123,15 @@ public final class KernelCacheShard {
     return true;
   }
 
-  /**
-   * Does the same for names in this directory. Also returns false if they have changed recently.
-   */
-  synchronized boolean giveNames(long directory, long mark, long now, long nanos) {
+  /** Does the same for a name in this directory. Also refuses if it has changed recently. */
+  synchronized KernelNames.@Nullable Entry giveName(
+      long directory, Name name, long inode, long mark, long now, long nanos) {
     int at = namesDropped[stripe(directory)] <= mark ? claim(directory, now) : FULL;
     if (at == FULL || fields[at + BUSY_UNTIL] - now > 0) {
-      return false;
+      return null;
     }
     fields[at + NAMES_UNTIL] = later(fields[at + NAMES_UNTIL], now + nanos);
-    fields[at + NAMES_GIVEN] = notifier.now();
-    return true;
+    return names.add(directory, name, inode, now);
   }
 
   /**
@@ -144,14 +148,18 @@ public final class KernelCacheShard {
     return a - b > 0 ? a : b;
   }
 
-  /** Makes the kernel drop what it has cached of the inode. It has done so when this returns. */
+  /**
+   * Makes the names in the inode suspect, and has the kernel drop its attributes. The kernel has
+   * done so when this returns.
+   */
   synchronized void forget(long inode, long now) {
     int stripe = stripe(inode);
     attributesDropped[stripe] = namesDropped[stripe] = ++drops;
+    names.suspect(inode);
     int at = find(inode);
     if (at != FULL) {
       long end = dropAttributes(inode, at, now);
-      dropNames(at, now);
+      markBusy(at, now);
       awaitDropped(inode, end - now);
     }
   }
@@ -173,6 +181,7 @@ public final class KernelCacheShard {
     drops++;
     Arrays.fill(attributesDropped, drops);
     Arrays.fill(namesDropped, drops);
+    names.suspectAll();
     List<Long> late = new ArrayList<>();
     long end = now;
     for (int slot = 0; slot < inodes.length; slot++) {
@@ -182,7 +191,7 @@ public final class KernelCacheShard {
           late.add(inodes[slot]);
           end = later(end, ends);
         }
-        dropNames(slot * FIELDS, now);
+        markBusy(slot * FIELDS, now);
       }
     }
     for (long inode : late) {
@@ -239,12 +248,8 @@ public final class KernelCacheShard {
   }
 
   @GuardedBy("this")
-  private void dropNames(int at, long now) {
-    boolean names = fields[at + NAMES_UNTIL] - now > 0;
-    if (names && !notifier.namesDroppedSince(fields[at + NAMES_GIVEN])) {
-      notifier.dropNames();
-    }
-    if (names || fields[at + BUSY_UNTIL] - now > 0) {
+  private void markBusy(int at, long now) {
+    if (fields[at + NAMES_UNTIL] - now > 0 || fields[at + BUSY_UNTIL] - now > 0) {
       fields[at + NAMES_UNTIL] = now;
       fields[at + BUSY_UNTIL] = now + BUSY;
     }

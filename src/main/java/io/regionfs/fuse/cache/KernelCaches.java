@@ -3,6 +3,7 @@ package io.regionfs.fuse.cache;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
@@ -24,10 +25,14 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  *
  * <p>An inode may also be forgotten while the reply is on its way to the kernel. Then the kernel
- * does not cache the reply: it began the request before the notice, and compares versions
- * (attributes) or epochs (names). It has a version only for inodes that it already knows. So if a
- * reply that tells it of a new inode is on its way, forgetting the inode waits until the kernel has
- * read the reply ({@link #lookedUp}).
+ * does not cache its attributes: it began the request before the notice, and compares versions. It
+ * has a version only for inodes that it already knows. So if a reply that tells it of a new inode
+ * is on its way, forgetting the inode waits until the kernel has read the reply ({@link
+ * #lookedUp}).
+ *
+ * <p>Names are guarded by the attributes of their directory. Forgetting a directory makes its names
+ * suspect ({@link KernelNames}). The kernel gets no attributes to cache for it until they are gone,
+ * and each path walk waits in {@link #checkNames}.
  *
  * <p>The kernel itself keeps the names right that its own requests change ({@link #changed}).
  *
@@ -40,15 +45,14 @@ import org.jspecify.annotations.Nullable;
  * than the attributes that it checks with it. Forgetting an inode also drops ACLs that the kernel
  * requested while the node had a lease. This is for programs that only read the ACL.
  *
- * <p>The kernel can only drop all names at once. Therefore it may not cache names of a directory
- * for a second after a change that made it drop them. Each further change within that second starts
- * it again.
+ * <p>The kernel may not cache names of a directory for a second after they became suspect. Each
+ * further change within that second starts it again.
  */
 public final class KernelCaches implements FileSystem.ForgetListener, AutoCloseable {
   private static final long MARGIN = Duration.ofMillis(100).toNanos();
 
   /** No lease is longer than this. It limits the number of inodes that are recorded. */
-  private static final long LONGEST = Duration.ofSeconds(30).toNanos();
+  static final long LONGEST = Duration.ofSeconds(30).toNanos();
 
   /** The kernel counts in ticks of 1/HZ, and HZ is at least 100. It rounds up. */
   private static final long TWO_TICKS = Duration.ofMillis(20).toNanos();
@@ -58,12 +62,17 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   /** The mark if the node has no lease. No answer with it may be cached. */
   public static final long NOT_LEASED = -1;
 
+  private static final boolean CACHES_ABSENT_NAMES =
+      KernelNotifier.canDropAbsentNames(System.getProperty("os.version", ""));
+
   private static final int SHARD_BITS = 4;
   private static final long SPREAD = 0x9E3779B97F4A7C15L; // 2^64 / golden ratio
 
   private final FileSystem fileSystem;
   private final KernelNotifier notifier;
   private final PageInvalidator pages;
+  private final KernelNames names = new KernelNames();
+  private final NameInvalidator nameInvalidator;
   private final LongSupplier clock;
   private volatile @Nullable AttributeRefresh refresh;
   private final KernelCacheShard[] shards = new KernelCacheShard[1 << SHARD_BITS];
@@ -91,9 +100,10 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     this.fileSystem = fileSystem;
     this.notifier = new KernelNotifier(channel);
     this.pages = new PageInvalidator(channel, waiting, received);
+    this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, clock, waiting);
     this.clock = clock;
     for (int i = 0; i < shards.length; i++) {
-      shards[i] = new KernelCacheShard(notifier);
+      shards[i] = new KernelCacheShard(notifier, names);
     }
   }
 
@@ -116,9 +126,11 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
    * Called before the kernel gets an answer that it counts as a lookup of the inode. Forgetting the
    * inode may wait for this answer, so it is sent at once. If the kernel does not get it, {@link
    * #forgotten} must follow.
+   *
+   * @return whether the kernel may know the inode already
    */
-  public void lookedUp(InodeId inode) {
-    shard(inode).lookedUp(inode.value());
+  public boolean lookedUp(InodeId inode) {
+    return shard(inode).lookedUp(inode.value());
   }
 
   /** The kernel has dropped this many lookups of the inode. */
@@ -132,7 +144,8 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
    */
   public long keepAttributes(InodeId inode, long mark) {
     long leased = mark == NOT_LEASED ? 0 : leased(inode);
-    return leased > 0 && shard(inode).giveAttributes(inode.value(), mark, clock.getAsLong(), leased)
+    return leased > 0
+            && shard(inode).giveAttributes(inode.value(), mark, clock.getAsLong(), leased + MARGIN)
         ? leased
         : 0;
   }
@@ -149,18 +162,64 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   }
 
   /**
-   * For how many nanoseconds the kernel may cache that a name in the directory is present or
-   * absent; 0: not at all. {@link #sent} must follow.
+   * Decides how long the kernel may cache a name in the directory.
+   *
+   * @param inode null if the name is absent
+   * @param known the result of {@link #lookedUp}: the answer may renew a name that the kernel has
    */
-  public long keepName(InodeId directory, long mark) {
-    if (mark == NOT_LEASED || !notifier.canDropNames()) {
-      return 0;
+  public NameGrant keepName(
+      InodeId directory, Name name, @Nullable InodeId inode, boolean known, long mark) {
+    boolean droppable = notifier.canDropNames() && (inode != null || CACHES_ABSENT_NAMES);
+    long leased = mark != NOT_LEASED && droppable ? leased(directory) : 0;
+    if (leased <= 0) {
+      return NameGrant.NONE;
     }
-    long leased = leased(directory);
-    return leased > 0
-            && shard(directory).giveNames(directory.value(), mark, clock.getAsLong(), leased)
-        ? leased
-        : 0;
+    long number = inode == null ? KernelNames.ABSENT : inode.value();
+    KernelNames.Entry entry =
+        shard(directory).giveName(directory.value(), name, number, mark, now(), leased);
+    if (entry == null) {
+      return NameGrant.NONE;
+    }
+    return new NameGrant(
+        leased,
+        () -> {
+          long now = now();
+          names.sent(entry, now + leased + MARGIN, known ? now + MARGIN : now);
+        });
+  }
+
+  /** Called before the answer to a RENAME that has succeeded. */
+  public void renamed(InodeId from, Name oldName, InodeId to, Name newName, boolean exchange) {
+    names.renamed(from.value(), oldName, to.value(), newName, exchange);
+    if (!from.equals(to)) {
+      changed(to);
+      changed(from);
+    }
+  }
+
+  /**
+   * Called before each answer to GETATTR, with no lock held. Returns when the kernel has no
+   * outdated name in this inode. {@link NameInvalidator#check} has the details.
+   *
+   * @param restartable whether the kernel would repeat the program's system call after ESTALE
+   */
+  public void checkNames(InodeId inode, BooleanSupplier restartable) {
+    if (names.contains(inode.value())) {
+      if (fileSystem.leasedNanos(inode) <= 0) {
+        names.suspect(inode.value()); // no recall comes after the end of a lease
+      }
+      nameInvalidator.check(inode, restartable);
+    }
+  }
+
+  /** Serves a request for which the kernel may hold the lock of this inode. */
+  public void whileLocked(InodeId inode, Runnable request) {
+    nameInvalidator.locked(inode.value());
+    try {
+      request.run();
+    } finally {
+      nameInvalidator.unlocked(inode.value());
+    }
   }
 
   /**
@@ -184,7 +243,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   /**
    * Called when the kernel has received the answer.
    *
-   * @param givenAt {@link #now} before {@link #keepAttributes} or {@link #keepName} was called
+   * @param givenAt {@link #now} before {@link #keepAttributes} was called
    */
   public void sent(InodeId inode, long givenAt) {
     if (clock.getAsLong() - givenAt > MARGIN) {
@@ -247,14 +306,15 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     pages.drop(inode.value(), offset, length);
   }
 
-  /** The number of threads that are in {@link #dropPages}. */
+  /** The number of threads that wait for the kernel to drop pages or names. */
   public int droppingPages() {
-    return pages.inFlight();
+    return pages.inFlight() + nameInvalidator.inFlight();
   }
 
   /** From now on {@link #dropPages} does nothing, because the mount is about to be closed. */
   public void stopDroppingPages() {
     pages.stop();
+    nameInvalidator.stop();
   }
 
   private KernelCacheShard shard(InodeId inode) {
@@ -266,6 +326,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   public void close() {
     refresh = null;
     pages.close();
+    nameInvalidator.close();
     notifier.close();
   }
 }

@@ -3,23 +3,18 @@ package io.regionfs.fuse.cache;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
+import io.regionfs.fuse.protocol.ReplyLayout.InvalidEntry;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
+import io.regionfs.model.Name;
 import io.regionfs.posix.Memory;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Makes the kernel drop cached names, attributes and ACLs. The kernel has dropped them when a
- * method returns. It also does not cache the answer to a request that is in progress at that time,
- * because the version of the attributes or the epoch of the names has changed since the request
- * began.
- *
- * <p>Neither of the two messages waits for the lock of an inode. So a thread may hold such a lock
- * during a request that cannot be answered before the message has taken effect.
- * FUSE_NOTIFY_INVAL_ENTRY is not used, because it locks the directory. A LOOKUP holds this lock
- * while it waits for the metadata service, which may be waiting for this node.
- *
- * <p>Thread-safe; sends one message at a time.
+ * method returns. Thread-safe.
  */
 public final class KernelNotifier implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(KernelNotifier.class);
@@ -29,6 +24,7 @@ public final class KernelNotifier implements AutoCloseable {
   private static final int ECONNABORTED = 103;
   private static final int ENOTCONN = 107;
   static final int INVAL_INODE = 2;
+  private static final int INVAL_ENTRY = 3;
   private static final int INC_EPOCH = 8;
 
   private final FuseChannel channel;
@@ -39,14 +35,7 @@ public final class KernelNotifier implements AutoCloseable {
   @GuardedBy("this")
   private boolean closed;
 
-  /**
-   * The number of epoch changes that have begun. They end in the same order. Written under the
-   * lock.
-   */
-  private volatile long begun;
-
-  private volatile long done;
-  private volatile boolean epochs;
+  private volatile boolean modern;
 
   /**
    * @param channel the caller closes it, after this object
@@ -56,22 +45,36 @@ public final class KernelNotifier implements AutoCloseable {
   }
 
   /**
-   * Finds out whether the kernel has an epoch for names (Linux 6.16). Called after the answer to
-   * INIT.
+   * Finds out whether the kernel is Linux 6.16 or later, by a notice that is new in it. Called
+   * after the answer to INIT. Later this notice would detach all mounts inside this one.
    */
   synchronized void probe() {
-    int errno = closed ? ENODEV : write(INC_EPOCH, Header.BYTES);
-    epochs = errno == 0;
-    LOG.debug("The kernel {} forget names", epochs ? "can" : "cannot");
+    modern = !closed && write(message, INC_EPOCH, Header.BYTES) == 0;
+    LOG.debug("The kernel {} cache names", modern ? "may" : "may not");
   }
 
-  /** Whether {@link #dropNames} works. If not, the kernel may not cache any names. */
+  /** Whether {@link #dropName} can be relied on. If not, the kernel may not cache any names. */
   boolean canDropNames() {
-    return epochs;
+    return modern;
   }
 
   /**
-   * Makes the kernel drop the attributes and ACLs of an inode, if it has cached them.
+   * Whether {@link #dropName} works for absent names in this release of Linux. From 6.19 on it
+   * leaves them cached. The correction is in 7.2, and only in some updates of the releases between.
+   */
+  static boolean canDropAbsentNames(String release) {
+    Matcher numbers = Pattern.compile("(\\d{1,4})\\.(\\d{1,3})").matcher(release);
+    if (!numbers.lookingAt()) {
+      return false;
+    }
+    int version = 1000 * Integer.parseInt(numbers.group(1)) + Integer.parseInt(numbers.group(2));
+    return version < 6_019 || version >= 7_002;
+  }
+
+  /**
+   * Makes the kernel drop the attributes and ACLs of an inode, if it has cached them. It also does
+   * not cache the answer to a request that is in progress, because the version of the attributes
+   * has changed since the request began. This waits for no lock of an inode.
    *
    * @return false if the kernel does not know the inode
    */
@@ -82,40 +85,38 @@ public final class KernelNotifier implements AutoCloseable {
     Memory.putLong(message + InvalidInode.INODE, inode);
     Memory.putLong(message + InvalidInode.OFFSET, -1); // no pages
     Memory.putLong(message + InvalidInode.LENGTH, 0);
-    int errno = write(INVAL_INODE, InvalidInode.END);
+    int errno = write(message, INVAL_INODE, InvalidInode.END);
     check(INVAL_INODE, errno);
     return errno != ENOENT;
   }
 
   /**
-   * Makes the kernel drop all cached names, present and absent, of all directories. It cannot drop
-   * fewer in this way.
+   * Makes the kernel drop one name, present or absent. This waits for the lock of the directory, so
+   * the caller holds no lock and serves no request. It must return before the channel is closed.
+   *
+   * @param expireOnly the kernel looks the name up again before it uses it. Otherwise the kernel
+   *     takes it for removed, and detaches what is mounted below it.
    */
-  synchronized void dropNames() {
-    if (!closed) {
-      long number = begun + 1;
-      begun = number;
-      check(INC_EPOCH, write(INC_EPOCH, Header.BYTES));
-      done = number;
+  void dropName(long directory, Name name, boolean expireOnly) {
+    int bytes = InvalidEntry.NAME + name.length() + 1;
+    long notice = Memory.allocate(bytes);
+    try {
+      Memory.putLong(notice + InvalidEntry.PARENT, directory);
+      Memory.putInt(notice + InvalidEntry.NAME_LENGTH, name.length());
+      Memory.putInt(notice + InvalidEntry.FLAGS, expireOnly ? InvalidEntry.EXPIRE_ONLY : 0);
+      Memory.put(notice + InvalidEntry.NAME, name.bytes(), 0, name.length());
+      Memory.putByte(notice + bytes - 1, (byte) 0);
+      check(INVAL_ENTRY, write(notice, INVAL_ENTRY, bytes));
+    } finally {
+      Memory.free(notice);
     }
   }
 
-  /** A point in time for {@link #namesDroppedSince}. */
-  long now() {
-    return begun;
-  }
-
-  /** Whether a {@link #dropNames} that began after that point in time has ended. */
-  boolean namesDroppedSince(long point) {
-    return done > point;
-  }
-
-  @GuardedBy("this")
-  private int write(int code, int bytes) {
-    Memory.putInt(message + Header.LENGTH, bytes);
-    Memory.putInt(message + Header.ERROR, code);
-    Memory.putLong(message + Header.UNIQUE, 0);
-    return channel.tell(message, bytes);
+  private int write(long notice, int code, int bytes) {
+    Memory.putInt(notice + Header.LENGTH, bytes);
+    Memory.putInt(notice + Header.ERROR, code);
+    Memory.putLong(notice + Header.UNIQUE, 0);
+    return channel.tell(notice, bytes);
   }
 
   /**

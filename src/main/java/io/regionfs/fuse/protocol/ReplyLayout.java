@@ -107,6 +107,17 @@ public final class ReplyLayout {
     private InvalidInode() {}
   }
 
+  /** struct fuse_notify_inval_entry_out. The name ends with a zero byte. */
+  public static final class InvalidEntry {
+    public static final int PARENT = Header.BYTES;
+    public static final int NAME_LENGTH = PARENT + 8;
+    public static final int FLAGS = NAME_LENGTH + 4;
+    public static final int NAME = FLAGS + 4;
+    public static final int EXPIRE_ONLY = 1;
+
+    private InvalidEntry() {}
+  }
+
   /** struct fuse_statfs_out. */
   public static final class StatFs {
     public static final int BLOCKS = Header.BYTES;

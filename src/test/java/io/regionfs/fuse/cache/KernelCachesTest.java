@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.fuse.FakeChannel;
 import io.regionfs.fuse.LeasedHost;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -20,7 +21,7 @@ public class KernelCachesTest {
   private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
   private static final long LEASE = 5 * SECOND;
   private static final int INVAL_INODE = 2;
-  private static final int INC_EPOCH = 8;
+  private static final int INVAL_ENTRY = 3;
   private static final int EINVAL = 22;
   private static final InodeId INODE = new InodeId(7);
 
@@ -51,7 +52,13 @@ public class KernelCachesTest {
   }
 
   private long names() {
-    return caches.keepName(INODE, caches.mark(INODE));
+    return names(caches.mark(INODE));
+  }
+
+  private long names(long mark) {
+    NameGrant grant = caches.keepName(INODE, Name.of("f"), new InodeId(9), false, mark);
+    grant.sent();
+    return grant.nanos();
   }
 
   /** The code of the next notice, or 0. */
@@ -110,7 +117,7 @@ public class KernelCachesTest {
     long mark = caches.mark(INODE);
     host.listener().forget(INODE);
     assertThat(caches.keepAttributes(INODE, mark)).isZero();
-    assertThat(caches.keepName(INODE, mark)).isZero();
+    assertThat(names(mark)).isZero();
     mark = caches.mark(INODE);
     host.listener().forgetAll();
     assertThat(caches.keepAttributes(INODE, mark)).isZero();
@@ -124,18 +131,7 @@ public class KernelCachesTest {
     long mark = caches.mark(INODE);
     host.leaseNanos = LEASE;
     assertThat(caches.keepAttributes(INODE, mark)).isZero();
-    assertThat(caches.keepName(INODE, mark)).isZero();
-  }
-
-  @Test
-  void namesAreForgottenByEpoch() {
-    begin();
-    names();
-    caches.keepName(InodeId.ROOT, caches.mark(InodeId.ROOT));
-    host.listener().forget(INODE);
-    assertThat(notice()).isEqualTo(INC_EPOCH);
-    host.listener().forget(InodeId.ROOT);
-    assertThat(notice()).as("the same epoch").isZero();
+    assertThat(names(mark)).isZero();
   }
 
   @Test
@@ -144,10 +140,11 @@ public class KernelCachesTest {
     assertThat(names()).isPositive();
     for (int i = 0; i < 10; i++) {
       host.listener().forget(INODE);
+      caches.checkNames(INODE, () -> false);
       assertThat(names()).isZero();
       now.addAndGet(SECOND / 2);
     }
-    assertThat(notice()).isEqualTo(INC_EPOCH);
+    assertThat(notice()).isEqualTo(INVAL_ENTRY);
     assertThat(notice()).isZero();
     now.addAndGet(SECOND);
     assertThat(names()).isPositive();
@@ -225,7 +222,7 @@ public class KernelCachesTest {
       if (random.nextInt(3) > 0) {
         long nanos = caches.keepAttributes(inode, caches.mark(inode));
         assertThat(nanos).isPositive();
-        until.put(inode.value(), now.get() + nanos);
+        until.put(inode.value(), now.get() + LEASE); // the kernel may read the answer late
       } else {
         host.listener().forget(inode);
         Long end = until.remove(inode.value());
