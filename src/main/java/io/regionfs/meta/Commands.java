@@ -4,6 +4,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
@@ -71,19 +72,32 @@ final class Commands {
    * @param touched the inodes that the command may change, as far as this node knows them
    */
   Reply send(Operation.Builder operation, @Nullable InodeId... touched) {
-    List<InodeId> forgotten = distinct(touched);
+    List<InodeId> inodes = distinct(touched);
+    List<InodeId> forgotten = withPartialLeases(operation, inodes);
     cache.change(forgotten);
     try {
       Reply own = delegated.carryOut(operation);
       if (own == null) {
-        cache.sending(forgotten);
+        cache.sending(inodes);
         return call(operation, forgotten);
       }
-      cache.changedHere(forgotten);
+      cache.changedHere(inodes);
       return LeaderCalls.checked(own);
     } finally {
       cache.changed(forgotten);
     }
+  }
+
+  /** Adds the keys of the partial leases that the command ends. */
+  private List<InodeId> withPartialLeases(Operation.Builder operation, List<InodeId> inodes) {
+    List<InodeId> all = inodes;
+    for (InodeId inode : inodes) {
+      if (PartialLeases.isHeld(cache, inode) && !PartialLeases.survive(operation, inode.value())) {
+        all = all == inodes ? new ArrayList<>(inodes) : all;
+        all.add(PartialLeases.key(inode));
+      }
+    }
+    return all;
   }
 
   private static List<InodeId> distinct(@Nullable InodeId[] touched) {
@@ -106,6 +120,11 @@ final class Commands {
       if (operation.hasOpen() || !leasedOpens.contains(inode)) {
         request.addForgotten(inode.value());
       }
+    }
+    Create create = operation.getCreate();
+    // A file at another host needs the whole lease of its only writer, for the kernel's pages.
+    if (create.getOpenForWrite() && create.getHome() == self.value()) {
+      request.setPartialLease(PartialLeases.isHeld(cache, new InodeId(create.getParent())));
     }
     Reply reply = command(request);
     if (operation.getCreate().getDelegateTo() != 0) {

@@ -57,6 +57,18 @@ public interface Metadata extends AutoCloseable {
   Attributes attributes(InodeId inode);
 
   /**
+   * As {@link #attributes} for a directory, but the size, times and link count may be old. It takes
+   * no call while only names in the directory change.
+   */
+  Attributes permissions(InodeId directory);
+
+  /** The inode of a name if it is cached, else null. */
+  @Nullable InodeId cachedChild(InodeId parent, Name name);
+
+  /** Whether this node has a {@linkplain PartialLeases partial lease} on the inode. */
+  boolean hasPartialLease(InodeId inode);
+
+  /**
    * The entries after a cookie, in the order of cookies, as many as one call brings. Cookie 0
    * starts at the beginning. ENOENT, ENOTDIR.
    */

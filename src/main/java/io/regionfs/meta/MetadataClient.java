@@ -55,6 +55,7 @@ public final class MetadataClient implements Metadata {
   private final LeasedOpens leasedOpens = new LeasedOpens(cache);
   private final Commands commands;
   private final CachedQueries queries;
+  private final PartialLeases partial = new PartialLeases(cache, this::answer);
   private final LockCalls locks;
 
   private final KnownNodes known = new KnownNodes(this::tryToListNodes, this::nodes);
@@ -90,7 +91,23 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public Attributes attributes(InodeId inode) {
-    return queries.attributes(inode);
+    Attributes written = partial.written(inode);
+    return written != null ? written : queries.attributes(inode);
+  }
+
+  @Override
+  public Attributes permissions(InodeId directory) {
+    return partial.permissions(directory);
+  }
+
+  @Override
+  public @Nullable InodeId cachedChild(InodeId parent, Name name) {
+    return queries.child(parent, name);
+  }
+
+  @Override
+  public boolean hasPartialLease(InodeId inode) {
+    return partial.isHeld(inode);
   }
 
   @Override
@@ -128,7 +145,9 @@ public final class MetadataClient implements Metadata {
       return attributes(commands.send(Operations.create(inode), inode.parent()));
     }
     return attributes(
-        commands.sendAsMember(node -> Operations.createOpen(inode, node), inode.parent()));
+        partial.create(
+            () ->
+                commands.sendAsMember(node -> Operations.createOpen(inode, node), inode.parent())));
   }
 
   @Override
@@ -237,7 +256,8 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public byte[] xattr(InodeId inode, byte[] name) {
-    return queries.xattr(inode, ByteString.copyFrom(name));
+    ByteString asked = ByteString.copyFrom(name);
+    return partial.isHeld(inode) ? partial.xattr(inode, asked) : queries.xattr(inode, asked);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.meta.PartialLeases;
 import io.regionfs.meta.ReadReports;
 import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.Changes;
@@ -71,6 +72,8 @@ import org.jspecify.annotations.Nullable;
  *       before each write whether there are any.
  *   <li><b>Access times</b> that reads move are the one exception to the guarantee. The leases
  *       stay, and their holders get a notice that nobody waits for.
+ *   <li><b>{@linkplain PartialLeases Partial leases}</b> follow the same rules under a key of their
+ *       own. A change of an inode is also one of this key, unless it only changes names in it.
  *   <li><b>A new leader</b> does not know who holds leases, nor which changes of the last term were
  *       still pending. It answers no query and no command until each node that was a member has
  *       dropped all grants of earlier terms, or until one cache lease has passed since the term
@@ -130,8 +133,16 @@ final class CacheLeases implements AutoCloseable {
 
     volatile @Nullable PendingChange hold;
 
+    /** The partial lease on the file that the command has made. */
+    volatile @Nullable Grant grant;
+
     Call(Request request) {
       this.request = request;
+    }
+
+    Reply withGrant(Reply plain) {
+      Grant given = grant;
+      return given == null ? plain : plain.toBuilder().setGrant(given).build();
     }
 
     boolean forgot(long inode) {
@@ -246,7 +257,11 @@ final class CacheLeases implements AutoCloseable {
     if (holder == null || !namespace.nodes().isLiving(request.getNode())) {
       return reply;
     }
-    return granted(namespace, reply, holder, AffectedInodes.keepable(namespace, query, reply), now);
+    List<Long> keepable = AffectedInodes.keepable(namespace, query, reply);
+    if (query.getPartialLease()) {
+      keepable = keepable.stream().map(PartialLeases::key).toList();
+    }
+    return granted(namespace, reply, holder, keepable, now);
   }
 
   /**
@@ -311,7 +326,7 @@ final class CacheLeases implements AutoCloseable {
       return first.reply;
     }
     propose(proposal)
-        .thenCompose(reply -> held(call, reply))
+        .thenCompose(reply -> held(call, call.withGrant(reply)))
         .whenComplete(
             (reply, failure) -> {
               calls.remove(caller);
@@ -355,6 +370,9 @@ final class CacheLeases implements AutoCloseable {
     List<Long> inodes = new ArrayList<>(changes.count());
     for (int i = 0; i < changes.count(); i++) {
       inodes.add(changes.inode(i));
+      if (!PartialLeases.survive(operation, changes.inode(i))) {
+        inodes.add(PartialLeases.key(changes.inode(i)));
+      }
     }
     int actor = call == null ? 0 : call.request.getNode();
     if (ReadReports.isReport(operation)) {
@@ -374,6 +392,10 @@ final class CacheLeases implements AutoCloseable {
       recalls.ended(operation.getExpireNode().getNode());
     }
     if (call != null) {
+      // A repeated command changes nothing, and its reply may be outdated.
+      if (call.request.getPartialLease() && operation.hasCreate() && changes.count() > 0) {
+        call.grant = partialGrant(actor, reply.getAttributes().getInode());
+      }
       call.hold = hold;
       call.applied = true;
     }
@@ -386,6 +408,16 @@ final class CacheLeases implements AutoCloseable {
         accessTimes.tell(node, inode);
       }
     }
+  }
+
+  private @Nullable Grant partialGrant(int node, long file) {
+    LeaseHolder holder = recaller == null ? null : recalls.grantee(node, now());
+    long key = PartialLeases.key(file);
+    if (holder == null || !grants.add(key, holder.number())) {
+      return null;
+    }
+    metrics.granted(1);
+    return Grant.newBuilder().setTerm(term).addInodes(key).build();
   }
 
   /**
