@@ -10,25 +10,19 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.CopyAdopted;
-import io.regionfs.proto.FileBytes;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Ping;
-import io.regionfs.proto.ReadFiles;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
-import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.verbs.Fabric;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,7 +31,6 @@ import org.jspecify.annotations.Nullable;
  * buffers. The caller closes the constructor's arguments.
  */
 public final class RemoteRegions implements Regions {
-  private static final long REFUSAL_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private static final long MOVING_PAUSE_MILLIS = 2;
 
@@ -61,11 +54,7 @@ public final class RemoteRegions implements Regions {
 
   private final MemoryBatches batches;
 
-  /**
-   * Homes that refused {@link ReadFiles}, probably because they are of an older version, and until
-   * when they are not asked again ({@link System#nanoTime}).
-   */
-  private final Map<NodeId, Long> refusing = new ConcurrentHashMap<>();
+  private final SmallFileCalls smallFiles;
 
   public RemoteRegions(
       Metadata metadata, Fabric fabric, RpcTransport transport, RemoteOptions options) {
@@ -93,6 +82,7 @@ public final class RemoteRegions implements Regions {
       leases.writeBy(RemoteAccess.to(homesOfLeases, workspaces, null));
     }
     this.batches = new MemoryBatches(fabric);
+    this.smallFiles = new SmallFileCalls(fabric, homes, caller);
   }
 
   @Override
@@ -216,31 +206,7 @@ public final class RemoteRegions implements Regions {
 
   @Override
   public Map<InodeId, byte[]> readSmall(List<InodeId> files, NodeId home) {
-    Map<InodeId, byte[]> found = new HashMap<>();
-    Long pause = refusing.get(home);
-    if (pause == null || System.nanoTime() - pause >= 0) {
-      ReadFiles.Builder ask = ReadFiles.newBuilder();
-      files.forEach(file -> ask.addInodes(file.value()));
-      HomeCall call = HomeCall.newBuilder().setReadFiles(ask).build();
-      homes.tryOnce(home, link -> readSmall(link, home, call, found));
-    }
-    return found;
-  }
-
-  private HomeReply readSmall(
-      HomeConnection link, NodeId home, HomeCall call, Map<InodeId, byte[]> found)
-      throws RpcException, InterruptedException {
-    try {
-      HomeReply reply = caller.once(link, call, homes.options().attempt());
-      for (FileBytes file : reply.getFiles().getFilesList()) {
-        found.put(new InodeId(file.getInode()), file.getData().toByteArray());
-        homes.traffic().calls().read(file.getData().size());
-      }
-      return reply;
-    } catch (FsException e) {
-      refusing.put(home, System.nanoTime() + REFUSAL_NANOS);
-      throw e;
-    }
+    return smallFiles.read(files, home);
   }
 
   /** Asks a home for a step of giving a region to this host. */
@@ -316,5 +282,6 @@ public final class RemoteRegions implements Regions {
     homesOfLeases.close();
     workspaces.close();
     batches.close();
+    smallFiles.close();
   }
 }

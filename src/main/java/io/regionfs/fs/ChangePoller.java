@@ -126,7 +126,10 @@ final class ChangePoller implements AutoCloseable {
   private void compare(Watched one) {
     try (var hold = inodes.pin(one.pages.inode())) {
       if (hold == null) {
-        return; // not open, or nobody has written it
+        // The pages came without the region, as those of a small file do. The next read attaches
+        // it.
+        keeper.drop(one.pages);
+        return;
       }
       Region region = hold.inode().region();
       RegionStat now = region.stat();

@@ -29,6 +29,7 @@ final class RegionFile implements OpenFile {
   private final FileLocks locks;
   private final boolean keepsPages;
   private final ExportedFiles exporters;
+  private final SmallFiles.Reader small;
   private final ExportedFiles.@Nullable Writer writer;
 
   /**
@@ -42,7 +43,9 @@ final class RegionFile implements OpenFile {
       FileLocks locks,
       boolean keepsPages,
       ExportedFiles exporters,
+      SmallFiles smallFiles,
       int opener) {
+    this.small = smallFiles.new Reader(hold.inode().id());
     this.exporters = exporters;
     this.writer = flags.write() ? exporters.opened(hold.inode().id(), opener) : null;
     this.hold = hold;
@@ -54,6 +57,9 @@ final class RegionFile implements OpenFile {
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
     checkRead(offset, length);
+    if (mayBeSmall() && small.read(offset, length, staging, sink, false)) {
+      return;
+    }
     Region region = regionIfWritten();
     if (region == null) {
       sink.accept(staging.address(), 0);
@@ -68,7 +74,13 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    Region region = toRead(offset, length);
+    checkRead(offset, length);
+    if (mayBeSmall()
+        && hold.inode().pages().giveWithoutTwins()
+        && small.read(offset, length, staging, sink, true)) {
+      return;
+    }
+    Region region = regionIfWritten();
     if (region == null) {
       sink.accept(staging.address(), 0);
       return;
@@ -78,6 +90,12 @@ final class RegionFile implements OpenFile {
     } catch (FsException e) {
       throw explained(e);
     }
+  }
+
+  /** Whether to try {@link SmallFiles}. An attached region is read without a call. */
+  private boolean mayBeSmall() {
+    hold.inode().requireUsable();
+    return !hold.inode().isAttached();
   }
 
   /** The region to read from. Null while nobody has written the file, which is then empty. */
@@ -261,6 +279,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void close() {
+    small.close();
     if (writer != null) {
       exporters.closed(hold.inode().id(), writer);
     }

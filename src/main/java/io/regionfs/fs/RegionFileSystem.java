@@ -41,6 +41,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private final FileAttributes attributes;
   private final ExtendedAttributes xattrs;
   private final Placement placement;
+  private final PrefetchBuffer prefetched;
+  private final SmallFiles smallFiles;
   private final TwinEvictor keeper;
   private final Coherence coherence;
   private final ExportedFiles exporters;
@@ -92,6 +94,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
             regions,
             this::refresh);
     this.placement = new Placement(metadata, new HomeChoice(metadata, regions, self));
+    this.prefetched = new PrefetchBuffer(inodes::later, System::nanoTime);
+    this.smallFiles = new SmallFiles(metadata, regions, self, prefetched);
     metadata.onForget(new Forgetting());
     metadata.onDoubtfulOpens(inodes::doubt);
   }
@@ -245,7 +249,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
     FileLocks fileLocks =
         new FileLocks(hold.inode().id(), metadata, locks, this::refreshAtLock, lease);
-    return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, caller.pid());
+    return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, smallFiles, caller.pid());
   }
 
   /**
@@ -465,6 +469,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private final class Forgetting implements Metadata.ForgetListener {
     @Override
     public void forget(InodeId inode) {
+      prefetched.drop(inode);
       inodes.forget(inode);
       ForgetListener listener = forgetListener;
       if (listener != null) {
@@ -474,6 +479,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
     @Override
     public void changed(InodeId inode) {
+      prefetched.drop(inode);
       inodes.forget(inode);
       ForgetListener listener = forgetListener;
       if (listener != null) {
@@ -491,6 +497,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
     @Override
     public void recalled(InodeId inode) {
+      prefetched.drop(inode);
       boolean passed = inodes.recalled(inode);
       forget(inode);
       ForgetListener listener = forgetListener;
@@ -502,6 +509,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
     @Override
     public void forgetAll() {
+      prefetched.dropAll();
       inodes.forgetAll();
       ForgetListener listener = forgetListener;
       if (listener != null) {
@@ -544,5 +552,6 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
     keeper.close();
     inodes.close();
+    smallFiles.close();
   }
 }

@@ -1,6 +1,5 @@
 package io.regionfs.region;
 
-import com.google.protobuf.ByteString;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.PageRuns;
 import io.regionfs.data.Regions;
@@ -18,7 +17,6 @@ import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.Append;
 import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.Expose;
-import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.InodeList;
@@ -33,7 +31,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Carries out the calls of other hosts. Failures are {@link FsException}. */
 final class HomeCalls {
-  private static final int MOST_BYTES_OF_FILES = 1 << 20;
   private static final int MOST_REMAINING = 1000;
 
   private final LentMemory memory;
@@ -127,7 +124,8 @@ final class HomeCalls {
             : HomeReplies.stat(find(call), inode);
       }
       case READ_FILES -> {
-        return files(call.getReadFiles().getInodesList());
+        return HomeReplies.files(
+            memory.smallFiles().answer(call.getReadFiles(), access, memory::findOrNull));
       }
       case EXPOSE -> {
         return expose(find(call), call, caller, access);
@@ -294,20 +292,6 @@ final class HomeCalls {
   private static long grow(LentRegion region, Grow ask, long writeLease) {
     Supplier<Long> grow = () -> region.lentSlot().grow(ask.getEpoch(), ask.getSize());
     return writeLease == 0 ? grow.get() : region.changes().callOfWriter(writeLease, grow);
-  }
-
-  private Reply files(List<Long> inodes) {
-    FileBytesList.Builder files = FileBytesList.newBuilder();
-    int room = MOST_BYTES_OF_FILES;
-    for (long inode : inodes) {
-      LentRegion region = memory.findOrNull(new InodeId(inode));
-      byte[] bytes = region == null ? null : region.copy(room);
-      if (bytes != null) {
-        files.addFilesBuilder().setInode(inode).setData(ByteString.copyFrom(bytes));
-        room -= bytes.length;
-      }
-    }
-    return HomeReplies.files(files);
   }
 
   private static Reply expose(LentRegion region, HomeCall call, NodeId caller, Access access) {

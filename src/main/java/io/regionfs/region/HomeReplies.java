@@ -172,13 +172,14 @@ final class HomeReplies {
   }
 
   static Reply staged(Staging.Stage stage) {
-    return reply(
-        HomeReply.newBuilder()
-            .setStaged(
-                Staged.newBuilder()
-                    .setToken(stage.token())
-                    .setAddress(stage.memory().remoteAddress())
-                    .setKey(stage.memory().remoteKey())));
+    return reply(HomeReply.newBuilder().setStaged(placeOf(stage)));
+  }
+
+  static Staged.Builder placeOf(Staging.Stage stage) {
+    return Staged.newBuilder()
+        .setToken(stage.token())
+        .setAddress(stage.memory().remoteAddress())
+        .setKey(stage.memory().remoteKey());
   }
 
   static Reply report(LentRegion region, long generation) {

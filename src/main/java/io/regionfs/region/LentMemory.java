@@ -60,6 +60,7 @@ public final class LentMemory implements Regions {
   private final RegionContext host;
   private final LoopbackAtomics loopback;
   private final Staging staging;
+  private final SmallFileReplies smallFiles;
   private final IntFunction<TransferBuffer> buffers;
   private final InstantSource clock;
   private final long generation = new SecureRandom().nextLong();
@@ -91,14 +92,15 @@ public final class LentMemory implements Regions {
       SlotTable slots,
       RegionContext host,
       LoopbackAtomics loopback,
-      Staging staging,
+      Fabric fabric,
       IntFunction<TransferBuffer> buffers,
       InstantSource clock) {
     this.directory = directory;
     this.slots = slots;
     this.host = host;
     this.loopback = loopback;
-    this.staging = staging;
+    this.staging = new Staging(fabric, Access.REMOTE_WRITE);
+    this.smallFiles = new SmallFileReplies(fabric);
     this.buffers = buffers;
     this.clock = clock;
     this.held = new HeldCopies(slots, host, clock);
@@ -149,8 +151,7 @@ public final class LentMemory implements Regions {
               fabric.limits().atomics(),
               loopback,
               new LingeringMappings());
-      LentMemory memory =
-          new LentMemory(directory, slots, host, loopback, new Staging(fabric), buffers, clock);
+      LentMemory memory = new LentMemory(directory, slots, host, loopback, fabric, buffers, clock);
       memory.recover(options.files());
       if (options.hugePages()) {
         memory.hugePages.start();
@@ -260,6 +261,10 @@ public final class LentMemory implements Regions {
   /** Memory into which other hosts put the bytes that this host is to write for them. */
   Staging staging() {
     return staging;
+  }
+
+  SmallFileReplies smallFiles() {
+    return smallFiles;
   }
 
   /**
@@ -675,6 +680,7 @@ public final class LentMemory implements Regions {
     regions.clear();
     loopback.close();
     staging.close();
+    smallFiles.close();
     host.exposures().close();
     host.pieces().close();
     slots.close();

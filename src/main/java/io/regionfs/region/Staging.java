@@ -19,10 +19,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Memory into which other hosts put the bytes that this host is to write for them. It does not
- * count against the budget, but is limited to 64 MiB. A host that does not use its memory within
- * ten seconds loses it. That memory is deregistered and not reused, because bytes may still be on
- * their way to it. Safe for use by many threads.
+ * Memory for bytes on their way: other hosts put into it what this host is to write for them, or
+ * read small files from it. It does not count against the budget, but is limited to 64 MiB. A host
+ * that does not use its memory within ten seconds loses it. That memory is deregistered and not
+ * reused, because bytes may still be on their way to it. Safe for use by many threads.
  */
 final class Staging implements AutoCloseable {
   /** Most bytes for one write. */
@@ -37,6 +37,7 @@ final class Staging implements AutoCloseable {
   record Stage(long token, RegisteredMemory memory, long sinceNanos) {}
 
   private final Fabric fabric;
+  private final Access access;
 
   /** In the order in which they were taken. */
   @GuardedBy("this")
@@ -56,7 +57,8 @@ final class Staging implements AutoCloseable {
   @GuardedBy("this")
   private long lastToken = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
-  Staging(Fabric fabric) {
+  Staging(Fabric fabric, Access access) {
+    this.access = access;
     this.fabric = fabric;
   }
 
@@ -96,7 +98,7 @@ final class Staging implements AutoCloseable {
       return idle.pop();
     }
     if (bytes + size > MOST_BYTES) {
-      throw new FsException(Errno.EAGAIN, "other hosts are writing as much as may be staged");
+      throw new FsException(Errno.EAGAIN, "other hosts are using as much as may be staged");
     }
     bytes += size;
     return null;
@@ -106,7 +108,7 @@ final class Staging implements AutoCloseable {
   private RegisteredMemory register(long size) {
     long address = Memory.allocate(size);
     try {
-      return fabric.register(address, size, Access.REMOTE_WRITE);
+      return fabric.register(address, size, access);
     } catch (IOException e) {
       Memory.free(address);
       synchronized (this) {
@@ -128,6 +130,17 @@ final class Staging implements AutoCloseable {
       throw new FsException(Errno.ESTALE, "what was staged is gone: stage it again");
     }
     return stage;
+  }
+
+  /** The host with this token has read the bytes. An unknown token is no error. */
+  void release(long token) {
+    Stage stage;
+    synchronized (this) {
+      stage = held.remove(token);
+    }
+    if (stage != null) {
+      giveBack(stage);
+    }
   }
 
   /** To be called if the bytes were not written, so that the other host can repeat its call. */

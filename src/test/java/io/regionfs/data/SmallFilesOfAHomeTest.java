@@ -7,7 +7,9 @@ import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** Several files of another host in one call. */
@@ -16,6 +18,33 @@ class SmallFilesOfAHomeTest {
   private static final InodeId FIRST = new InodeId(100);
   private static final InodeId MAPPED = new InodeId(101);
   private static final InodeId MISSING = new InodeId(102);
+
+  @Test
+  void manyBytesAreReadOneSidedAndTheirMemoryIsReleased() throws IOException {
+    SeatedDevice device = new SeatedDevice(Atomics.GLOBAL);
+    try (RemoteHost host = new RemoteHost(1 << 24, device);
+        RemoteRegions regions = host.regions(RemoteOptions.defaults());
+        RegionBytes bytes = new RegionBytes(regions)) {
+      List<InodeId> all = LongStream.range(100, 103).mapToObj(InodeId::new).toList();
+      for (InodeId inode : all) {
+        try (Region region = regions.open(inode, RemoteHost.HOME, true)) {
+          bytes.write(region, 0, RegionBytes.pattern(20_001, inode.value()));
+        }
+      }
+      long before = regions.traffic().oneSided().readBytes();
+      int rounds = 70; // the home stages for 64 calls at most
+      for (int round = 0; round < rounds; round++) {
+        Map<InodeId, byte[]> found = regions.readSmall(all, RemoteHost.HOME);
+        for (InodeId inode : all) {
+          assertThat(found.get(inode)).isEqualTo(RegionBytes.pattern(20_001, inode.value()));
+        }
+      }
+      assertThat(regions.traffic().oneSided().readBytes() - before)
+          .isEqualTo(rounds * 3L * 20_001L);
+    } finally {
+      device.close();
+    }
+  }
 
   @Test
   void thoseThatAProgramMayChangeAreLeftOut() throws IOException {

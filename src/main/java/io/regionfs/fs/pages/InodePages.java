@@ -90,6 +90,16 @@ public final class InodePages {
     return writable;
   }
 
+  /**
+   * The kernel is about to get pages that do not come from the region. False if it must not,
+   * because the pages need twins.
+   */
+  public boolean giveWithoutTwins() {
+    givenAt.accumulateAndGet(time.get(), Math::max);
+    keeper.given(this);
+    return !writable;
+  }
+
   /** Fills pages of the kernel. */
   public void read(Region region, long offset, int length, TransferBuffer staging, ReadSink sink) {
     long now = time.get();
