@@ -16,7 +16,10 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.local.LocalTransport;
 import java.io.File;
@@ -29,6 +32,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -45,6 +50,13 @@ final class DelegatingCluster implements AutoCloseable {
 
   final Replica replica = new Replica();
   final FillingLog log = new FillingLog(replica);
+
+  /** Queries and commands that the service has received. */
+  final AtomicInteger calls = new AtomicInteger();
+
+  /** Changes the replies of the service on their way. */
+  volatile UnaryOperator<Reply> replies = UnaryOperator.identity();
+
   private final LocalTransport transport = new LocalTransport();
   private final MetadataService service;
   private final InetSocketAddress address;
@@ -72,8 +84,15 @@ final class DelegatingCluster implements AutoCloseable {
             null,
             transport,
             new SimpleMeterRegistry());
-    this.server = transport.serve(loopback(), service);
+    this.server = transport.serve(loopback(), this::handle);
     this.address = server.address();
+  }
+
+  private void handle(Request request, RpcResponder responder) {
+    if (!request.hasMembership()) {
+      calls.incrementAndGet();
+    }
+    service.handle(request, reply -> responder.reply(replies.apply(reply)));
   }
 
   private static InetSocketAddress loopback() {
@@ -86,7 +105,7 @@ final class DelegatingCluster implements AutoCloseable {
   }
 
   void heal() throws IOException {
-    server = transport.serve(address, service);
+    server = transport.serve(address, this::handle);
   }
 
   /** The node to which the service has delegated a directory; 0: none. */

@@ -39,6 +39,10 @@ final class ElectedLog implements ReplicatedLog {
     applies = atOnce;
   }
 
+  void applyFirst() {
+    waiting.remove(0).run();
+  }
+
   void applyAll() {
     List<Runnable> now = List.copyOf(waiting);
     waiting.clear();

@@ -1,0 +1,381 @@
+package io.regionfs.delegation;
+
+import static io.regionfs.model.InodeId.ROOT;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.delegation.FillingLog.Room;
+import io.regionfs.fs.FakeRegions;
+import io.regionfs.fs.FsOptions;
+import io.regionfs.fs.LockRequest;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.fs.RegionFileSystem;
+import io.regionfs.model.Caller;
+import io.regionfs.model.Errno;
+import io.regionfs.model.Exporter;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.proto.Query;
+import io.regionfs.proto.Reply;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** File systems of several nodes that open files under leases, with the service in one process. */
+@SuppressWarnings("MustBeClosedChecker") // closed by the test or with the file system
+class OpensUnderLeasesTest {
+  private static final int O_RDONLY = 0;
+  private static final int O_RDWR = 2;
+  private static final Caller CALLER = new Caller(0, 0, 42);
+  private static final Name NAME = Name.of("f");
+  private static final Name OTHER = Name.of("g");
+  private static final byte[] XATTR = {'u', 's', 'e', 'r', '.', 'x'};
+  private static final int STEPS = Integer.getInteger("regionfs.opens.steps", 1000);
+
+  /** It is renewed once a second. */
+  private static final Duration LEASE = Duration.ofSeconds(16);
+
+  private final FakeRegions regions = new FakeRegions();
+  private final List<RegionFileSystem> systems = new ArrayList<>();
+  private final DelegatingCluster cluster;
+  private final DelegatingCluster.Node readerNode;
+  private final RegionFileSystem reader;
+  private final RegionFileSystem other;
+  private final InodeId file;
+
+  OpensUnderLeasesTest(@TempDir Path journals) throws IOException {
+    cluster = new DelegatingCluster(journals, LEASE);
+    readerNode = cluster.node("reader", false);
+    reader = fileSystem(readerNode);
+    other = fileSystem(cluster.node("other", false));
+    file = other.makeFile(ROOT, NAME, 0644, CALLER).inode();
+  }
+
+  private RegionFileSystem fileSystem(DelegatingCluster.Node node) {
+    FsOptions options = new FsOptions("fake", false);
+    RegionFileSystem made = new RegionFileSystem(node.metadata, regions, node.id(), options);
+    systems.add(made);
+    return made;
+  }
+
+  @AfterEach
+  void close() {
+    cluster.log.room = Room.PLENTY;
+    systems.forEach(RegionFileSystem::close);
+    cluster.close();
+  }
+
+  private long commits() {
+    return cluster.log.proposals.get();
+  }
+
+  private boolean exists(InodeId inode) {
+    Query query = Query.newBuilder().setAttributesOf(inode.value()).build();
+    return cluster.replica.read(names -> names.query(query)).getErrno() == 0;
+  }
+
+  private static void lease(RegionFileSystem system, InodeId inode) {
+    await(() -> system.attributes(inode) != null && system.leasedNanos(inode) > 0);
+  }
+
+  /** Opens the file, and checks that the service does not hear of it. */
+  private OpenFile openSilently(RegionFileSystem system, InodeId inode) {
+    lease(system, inode);
+    int calls = cluster.calls.get();
+    OpenFile open = system.open(inode, O_RDONLY, CALLER);
+    assertThat(cluster.calls).hasValue(calls);
+    return open;
+  }
+
+  private void assertLivesUntilClosed(OpenFile open) {
+    assertThat(reader.attributes(file).links()).isZero();
+    reader.setXattr(file, XATTR, XATTR, 0, CALLER);
+    assertThat(reader.xattr(file, XATTR)).isEqualTo(XATTR);
+    reader.open(file, O_RDONLY, CALLER).close();
+    assertThat(exists(file)).isTrue();
+    open.close();
+    await(() -> !exists(file));
+  }
+
+  private static void await(BooleanSupplier condition) {
+    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
+    while (!condition.getAsBoolean()) {
+      assertThat(System.nanoTime() - end).as("waited too long").isNegative();
+      LockSupport.parkNanos(1_000_000);
+    }
+  }
+
+  @Test
+  void anOpenAndCloseCostNoCallAndNoCommit() {
+    lease(reader, file);
+    int calls = cluster.calls.get();
+    long commits = commits();
+    for (int i = 0; i < 100; i++) {
+      reader.open(file, O_RDONLY, CALLER).close();
+    }
+    assertThat(cluster.calls).hasValue(calls);
+    assertThat(commits()).isEqualTo(commits);
+    assertThat(reader.openInodes()).isZero();
+  }
+
+  @Test
+  void aFileThatIsClosedAgainIsRemovedByOneCommit() {
+    openSilently(reader, file).close();
+    long commits = commits();
+    other.unlink(ROOT, NAME);
+    assertThat(exists(file)).isFalse();
+    assertThat(commits()).isEqualTo(commits + 1);
+  }
+
+  @Test
+  void aFileOutlivesTheUnlinkOfAnotherNode() {
+    OpenFile open = openSilently(reader, file);
+    other.unlink(ROOT, NAME);
+    assertLivesUntilClosed(open);
+  }
+
+  @Test
+  void aFileOutlivesTheUnlinkOfItsReader() {
+    OpenFile open = openSilently(reader, reader.lookup(ROOT, NAME).inode());
+    reader.unlink(ROOT, NAME);
+    assertLivesUntilClosed(open);
+  }
+
+  @Test
+  void aFileOutlivesItsReplacement() {
+    other.makeFile(ROOT, OTHER, 0644, CALLER);
+    OpenFile open = openSilently(reader, file);
+    other.rename(ROOT, OTHER, ROOT, NAME, 0);
+    assertLivesUntilClosed(open);
+  }
+
+  @Test
+  void aChangeByTheReaderDoesNotLoseItsOpen() {
+    OpenFile open = openSilently(reader, file);
+    reader.setXattr(file, XATTR, XATTR, 0, CALLER);
+    other.unlink(ROOT, NAME);
+    assertLivesUntilClosed(open);
+  }
+
+  @Test
+  void aWriterOnTheSameNodeDoesNotLoseTheOpen() {
+    OpenFile open = openSilently(reader, file);
+    reader.open(file, O_RDWR, CALLER).close();
+    other.unlink(ROOT, NAME);
+    assertLivesUntilClosed(open);
+  }
+
+  @Test
+  void aNewLeaderHearsOfTheOpen() {
+    OpenFile open = openSilently(reader, file);
+    cluster.log.elect();
+    other.unlink(ROOT, NAME);
+    assertLivesUntilClosed(open);
+  }
+
+  @Test
+  void anOpenThatAFullLogCouldNotTakeReachesTheNextLeader() {
+    OpenFile open = openSilently(reader, file);
+    cluster.log.room = Room.NONE;
+    assertThatThrownBy(() -> other.unlink(ROOT, NAME)).hasMessageContaining("ENOSPC");
+    cluster.log.room = Room.RESERVE;
+    cluster.log.elect();
+    other.unlink(ROOT, NAME);
+    cluster.log.room = Room.PLENTY;
+    assertLivesUntilClosed(open);
+  }
+
+  @Test
+  void aReaderCanLock() {
+    LockRequest lock = new LockRequest(1, true, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 42);
+    try (OpenFile first = openSilently(reader, file);
+        OpenFile second = openSilently(other, file)) {
+      first.lock(lock, false);
+      assertThatThrownBy(() -> second.lock(lock, false)).hasMessageContaining("EAGAIN");
+    }
+  }
+
+  @Test
+  void aFileWithoutANameIsNotOpenedUnderALease() {
+    OpenFile open = openSilently(other, file);
+    other.unlink(ROOT, NAME);
+    lease(reader, file);
+    assertThatThrownBy(() -> reader.open(file, O_RDONLY, CALLER)).hasMessageContaining("ENOENT");
+    open.close();
+    await(() -> !exists(file));
+  }
+
+  @Test
+  void aFileThatHasEndedWithItsProcessIsStale() {
+    readerNode.metadata.setExporter(file, new Exporter(1, 1));
+    OpenFile open = openSilently(other, file);
+    readerNode.metadata.endExport(file);
+    assertThat(other.attributes(file).links()).isZero();
+    assertThatThrownBy(() -> reader.open(file, O_RDONLY, CALLER)).hasMessageContaining("ESTALE");
+    open.close();
+    await(() -> !exists(file));
+  }
+
+  @Test
+  void anOpenThatNoProgramHasIsClosedAfterARenewal() {
+    readerNode.metadata.open(file, false);
+    other.unlink(ROOT, NAME);
+    await(() -> !exists(file) && reader.openInodes() == 0);
+  }
+
+  @Test
+  void aDirectoryIsNotDelegatedWhileAnotherNodeReadsInIt() throws IOException {
+    InodeId directory = other.makeDirectory(ROOT, OTHER, 0755, CALLER).inode();
+    other.rename(ROOT, NAME, directory, NAME, 0);
+    OpenFile open = openSilently(reader, file);
+    RegionFileSystem worker = fileSystem(cluster.node("worker", true));
+    for (int i = 0; i < 100; i++) {
+      worker.makeFile(directory, Name.of("made" + i), 0644, CALLER);
+    }
+    assertThat(cluster.holder(directory)).isZero();
+    worker.unlink(directory, NAME);
+    assertLivesUntilClosed(open);
+  }
+
+  @Test
+  void anOpenGoesWithItsDirectoryToTheReader() throws IOException {
+    InodeId directory = other.makeDirectory(ROOT, OTHER, 0755, CALLER).inode();
+    other.rename(ROOT, NAME, directory, NAME, 0);
+    RegionFileSystem worker = fileSystem(cluster.node("worker", true));
+    OpenFile open = openSilently(worker, file);
+    for (int i = 0; i < 100_000 && cluster.holder(directory) == 0; i++) {
+      worker.makeFile(directory, Name.of("made" + i), 0644, CALLER);
+    }
+    assertThat(cluster.holder(directory)).isNotZero();
+    worker.unlink(directory, NAME);
+    assertThat(worker.attributes(file).links()).isZero();
+    open.close();
+    worker.sync();
+    await(() -> !exists(file));
+  }
+
+  @Test
+  void anOlderServiceIsToldOfEveryOpen() throws IOException {
+    OpenFile open = openSilently(reader, file);
+    long commits = commits();
+    cluster.replies = OpensUnderLeasesTest::ofOlderService;
+    await(() -> commits() > commits);
+    RegionFileSystem late = fileSystem(cluster.node("late", false));
+    lease(late, file);
+    long before = commits();
+    late.open(file, O_RDONLY, CALLER).close();
+    assertThat(commits()).isEqualTo(before + 2);
+    open.close();
+  }
+
+  private static Reply ofOlderService(Reply reply) {
+    return reply.hasRenewed()
+        ? reply.toBuilder()
+            .setRenewed(reply.getRenewed().toBuilder().clearAllowsLeasedOpens())
+            .build()
+        : reply;
+  }
+
+  /** Threads of three nodes open, remove and replace the same files, while leaders change. */
+  @Test
+  void noOpenFileDisappearsAndNoClosedOneStays() throws Exception {
+    long seed = Long.getLong("regionfs.opens.seed", System.nanoTime());
+    System.out.println("OpensUnderLeasesTest seed " + seed);
+    List<InodeId> directories = new ArrayList<>();
+    for (int i = 0; i < 2; i++) {
+      directories.add(other.makeDirectory(ROOT, Name.of("d" + i), 0755, CALLER).inode());
+    }
+    int inodes = cluster.replica.read(names -> names.inodes().count());
+    List<RegionFileSystem> nodes =
+        List.of(reader, fileSystem(cluster.node("a", true)), fileSystem(cluster.node("b", true)));
+    ExecutorService threads = Executors.newCachedThreadPool();
+    try {
+      List<Future<?>> running = new ArrayList<>();
+      for (int i = 0; i < 2 * nodes.size(); i++) {
+        Program program =
+            new Program(nodes.get(i % nodes.size()), directories, new Random(seed + i));
+        Runnable sometimes = i == 0 ? cluster.log::elect : () -> {};
+        running.add(threads.submit(() -> program.run(sometimes)));
+      }
+      for (Future<?> one : running) {
+        one.get(5, TimeUnit.MINUTES);
+      }
+    } finally {
+      threads.shutdownNow();
+    }
+    for (InodeId directory : directories) {
+      readerNode
+          .metadata
+          .list(directory, 0)
+          .entries()
+          .forEach(e -> other.unlink(directory, e.name()));
+    }
+    await(() -> cluster.replica.read(names -> names.inodes().count()) == inodes);
+    await(() -> nodes.stream().allMatch(node -> node.openInodes() == 0));
+  }
+
+  private record Opened(InodeId inode, OpenFile file) {}
+
+  private record Program(RegionFileSystem system, List<InodeId> directories, Random random) {
+    private static final int NAMES = 12;
+
+    void run(Runnable sometimes) {
+      List<Opened> open = new ArrayList<>();
+      for (int step = 1; step <= STEPS; step++) {
+        try {
+          step(open);
+        } catch (FsException e) {
+          assertThat(e.errno()).as(e.getMessage()).isIn(Errno.ENOENT, Errno.EEXIST);
+        }
+        open.forEach(one -> system.attributes(one.inode));
+        if (open.size() > random.nextInt(8)) {
+          open.remove(random.nextInt(open.size())).file.close();
+        }
+        if (step % 250 == 0) {
+          sometimes.run();
+        }
+      }
+      open.forEach(one -> one.file.close());
+    }
+
+    private void step(List<Opened> open) {
+      switch (random.nextInt(16)) {
+        case 0, 1, 2 -> system.makeFile(directory(), name(), 0644, CALLER);
+        case 3 -> system.unlink(directory(), name());
+        case 4 -> system.rename(directory(), name(), directory(), name(), 2 * random.nextInt(2));
+        case 5 -> system.link(any(), directory(), name());
+        case 6 -> system.setXattr(any(), XATTR, XATTR, 0, CALLER);
+        default -> {
+          InodeId inode = any();
+          int flags = random.nextInt(20) == 0 ? O_RDWR : O_RDONLY;
+          open.add(new Opened(inode, system.open(inode, flags, CALLER)));
+        }
+      }
+    }
+
+    private InodeId any() {
+      return system.lookup(directory(), name()).inode();
+    }
+
+    private InodeId directory() {
+      return directories.get(random.nextInt(directories.size()));
+    }
+
+    private Name name() {
+      return Name.of("f" + random.nextInt(NAMES));
+    }
+  }
+}
