@@ -23,7 +23,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>at once, in the caller's thread;
- *   <li>many in one call, for opens that the service has made on behalf of this node;
+ *   <li>many in one call, for opens that the service has made on behalf of this node, and for
+ *       {@link WrittenCloses};
  *   <li>again every second, if the service could not be reached.
  * </ul>
  *
@@ -132,7 +133,8 @@ final class CloseQueue implements AutoCloseable {
     after(RETRY.toNanos(), task);
   }
 
-  private void after(long nanos, Runnable task) {
+  /** Runs the task after this time, unless {@link #stop} is called before. */
+  void after(long nanos, Runnable task) {
     try {
       var unused = retries.schedule(() -> logged(task), nanos, TimeUnit.NANOSECONDS);
     } catch (RejectedExecutionException e) {

@@ -90,7 +90,7 @@ final class OpenInode {
         return false;
       }
       region.requireUsable();
-      if (opens == 0) {
+      if (opens == 0 && !metadata.hasPartialLease(id)) { // with it, the close is only queued
         atService.lapse();
       }
       Attributes told = atService.begin(write);
@@ -226,12 +226,15 @@ final class OpenInode {
     if (!lock.tryLock()) {
       return null;
     }
-    if (opens > 0 || !atService.mayBeOpen() || atService.mayBeInSession()) {
-      lock.unlock();
-      return null;
+    Closing closing = null;
+    try {
+      closing = opens > 0 ? null : atService.beginClosing();
+      return closing;
+    } finally {
+      if (closing == null) {
+        lock.unlock();
+      }
     }
-    atService.ending();
-    return new Closing(id, null);
   }
 
   /**

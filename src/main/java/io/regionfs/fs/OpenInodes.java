@@ -38,6 +38,7 @@ final class OpenInodes implements AutoCloseable {
   private final PassthroughPolicy policy;
   private final TwinEvictor keeper;
   private final CloseQueue closeQueue;
+  private final WrittenCloses writtenCloses;
   private final SurvivingOpens survivors;
   private final boolean accessTimes;
   private final UnreportedReads reads;
@@ -59,6 +60,7 @@ final class OpenInodes implements AutoCloseable {
     this.regions = regions;
     this.survivors = new SurvivingOpens(regions, inode -> release(inode, true));
     this.closeQueue = new CloseQueue(metadata, regions, this::removeIfUnused);
+    this.writtenCloses = new WrittenCloses(metadata, closeQueue);
     this.reads = new UnreportedReads(metadata, closeQueue::later);
   }
 
@@ -291,12 +293,18 @@ final class OpenInodes implements AutoCloseable {
     closeQueue.drop(removal);
   }
 
+  /** The closes that have not been sent yet. */
+  WrittenCloses writtenCloses() {
+    return writtenCloses;
+  }
+
   /** Ends every open. To be called when nobody uses them any more. */
   @Override
   public void close() {
     closed = true;
     survivors.close();
     closeQueue.stop();
+    writtenCloses.sendRest();
     for (OpenInode inode : List.copyOf(table.values())) {
       try {
         drop(inode.releaseAll());
@@ -366,7 +374,9 @@ final class OpenInodes implements AutoCloseable {
 
   private void release(OpenInode inode, boolean write) {
     inode.leave(write);
-    closeQueue.settle(inode);
+    if (closed || !writtenCloses.add(inode)) {
+      closeQueue.settle(inode);
+    }
   }
 
   private void reopen(OpenInode inode) {

@@ -197,6 +197,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void unlink(InodeId parent, Name name) {
     inodes.drop(metadata.unlink(parent, name));
+    inodes.writtenCloses().flushChanged(); // so that memory and quota are free
   }
 
   @Override
@@ -456,6 +457,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public void sync() {
+    inodes.writtenCloses().flush();
     metadata.sync();
   }
 

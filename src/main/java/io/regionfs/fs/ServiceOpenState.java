@@ -2,6 +2,7 @@ package io.regionfs.fs;
 
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Metadata.Closed;
+import io.regionfs.meta.Metadata.Closing;
 import io.regionfs.meta.Metadata.Removal;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -303,8 +304,22 @@ final class ServiceOpenState {
     }
   }
 
-  /** Another call is about to end this open. If it succeeds, {@link #ended} is called. */
-  void ending() {
+  /**
+   * Prepares the end of this open in one call with others. If that succeeds, {@link #ended} is
+   * called. Null if there is no open, or if another node may have written the file: then it may
+   * take {@link #endAll} a second session to commit size and times.
+   */
+  @Nullable Closing beginClosing() {
+    RegionStat stat = mayBeInSession() && metadata.hasPartialLease(id) ? region.finalStat() : null;
+    if (!mayBeOpen() || (mayBeInSession() && stat == null)) {
+      return null;
+    }
+    privileges.forget();
+    ending();
+    return new Closing(id, stat, null);
+  }
+
+  private void ending() {
     lapse();
     ending.accept(id);
   }
@@ -312,6 +327,7 @@ final class ServiceOpenState {
   /** The service has been told that nothing is open here. */
   void ended() {
     end();
+    var unused = region.endSession();
     region.close();
   }
 

@@ -179,8 +179,7 @@ public interface Metadata extends AutoCloseable {
   Closed close(InodeId inode, @Nullable RegionStat stat, @Nullable Instant readAt);
 
   /**
-   * Closes several inodes without write sessions in one step: as many as fit a message, a few
-   * hundred.
+   * Closes several inodes in one step: as many as fit a message, a few hundred.
    *
    * @return the inodes whose memory their homes may free now
    */
@@ -372,9 +371,14 @@ public interface Metadata extends AutoCloseable {
   }
 
   /**
+   * @param stat the home's values at the end of a write session; null: there is no session
    * @param readAt the time of the last read, for relatime; null: the file was not read
    */
-  record Closing(InodeId inode, @Nullable Instant readAt) {}
+  record Closing(InodeId inode, @Nullable RegionStat stat, @Nullable Instant readAt) {
+    public Closing(InodeId inode, @Nullable Instant readAt) {
+      this(inode, null, readAt);
+    }
+  }
 
   /**
    * The result of closing a file.

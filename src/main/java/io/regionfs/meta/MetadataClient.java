@@ -239,7 +239,10 @@ public final class MetadataClient implements Metadata {
 
   private List<Removal> closeTogether(List<Closing> closings) {
     InodeId[] changed =
-        closings.stream().filter(this::movesAccessTime).map(Closing::inode).toArray(InodeId[]::new);
+        closings.stream()
+            .filter(one -> one.stat() != null || movesAccessTime(one))
+            .map(Closing::inode)
+            .toArray(InodeId[]::new);
     Reply reply = commands.send(Operations.closeFiles(closings, commands.self()), changed);
     return reply.getRemovals().getRemovalsList().stream().map(Messages::removal).toList();
   }

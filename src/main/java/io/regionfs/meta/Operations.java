@@ -132,7 +132,7 @@ final class Operations {
   static Operation.Builder closeFiles(List<Closing> closings, NodeId node) {
     CloseFiles.Builder files = CloseFiles.newBuilder();
     for (Closing closing : closings) {
-      files.addCloses(message(closing.inode(), node, null, closing.readAt()));
+      files.addCloses(message(closing.inode(), node, closing.stat(), closing.readAt()));
     }
     return Operation.newBuilder().setCloseFiles(files);
   }

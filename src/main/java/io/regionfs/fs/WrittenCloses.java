@@ -1,0 +1,110 @@
+package io.regionfs.fs;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import java.time.Duration;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
+
+/**
+ * Holds back the closes of files that this node has made in shared directories, and sends many in
+ * one command. Until then their write sessions last, so every host gets size and times from the
+ * home, and none gets a lease.
+ *
+ * <p>A close waits only while this node has the partial lease that came with the file. So nobody
+ * else has written the file, and it has its name. Thread-safe; {@link #sending} is taken before the
+ * locks of inodes, and nothing under the monitor.
+ */
+final class WrittenCloses {
+  /** Short, because other hosts read without a cache meanwhile. */
+  private static final Duration DELAY = Duration.ofMillis(50);
+
+  /** Further closes wait for the service, so that the queue cannot grow while it is away. */
+  private static final int MOST = 2_000;
+
+  private final Metadata metadata;
+  private final CloseQueue closeQueue;
+
+  /** Held while closes that have left the queue are not committed. */
+  private final ReentrantLock sending = new ReentrantLock();
+
+  @GuardedBy("this")
+  private final Set<OpenInode> queue = new LinkedHashSet<>();
+
+  @GuardedBy("this")
+  private boolean scheduled;
+
+  WrittenCloses(Metadata metadata, CloseQueue closeQueue) {
+    this.metadata = metadata;
+    this.closeQueue = closeQueue;
+  }
+
+  /** Returns false if the caller has to settle the inode now. */
+  boolean add(OpenInode inode) {
+    if (!metadata.hasPartialLease(inode.id())) {
+      return false;
+    }
+    boolean first;
+    synchronized (this) {
+      if (queue.size() >= MOST) {
+        return false;
+      }
+      queue.add(inode);
+      first = !scheduled;
+      scheduled = true;
+    }
+    if (first) {
+      closeQueue.after(DELAY.toNanos(), this::sendDue);
+    }
+    return true;
+  }
+
+  private void sendDue() {
+    synchronized (this) {
+      scheduled = false;
+    }
+    try {
+      flush();
+    } catch (FsException e) {
+      Thread.currentThread().interrupt(); // the node ends, and closes all files itself
+    }
+  }
+
+  /** Returns when the closes so far are committed, or left to the retries of {@link CloseQueue}. */
+  void flush() {
+    try {
+      sending.lockInterruptibly();
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while files were being closed", e);
+    }
+    try {
+      closeQueue.settleAll(take(inode -> true));
+    } finally {
+      sending.unlock();
+    }
+  }
+
+  /** Closes the files that have changed since they were queued: they may have lost their names. */
+  void flushChanged() {
+    closeQueue.settleAll(take(inode -> !metadata.hasPartialLease(inode.id())));
+  }
+
+  /** For the end of the node. */
+  void sendRest() {
+    closeQueue.settleAll(take(inode -> true));
+  }
+
+  private synchronized List<OpenInode> take(Predicate<OpenInode> due) {
+    if (queue.isEmpty()) {
+      return List.of();
+    }
+    List<OpenInode> taken = queue.stream().filter(due).toList();
+    taken.forEach(queue::remove);
+    return taken;
+  }
+}
