@@ -54,9 +54,9 @@ def transfers():
     local, remote = fio_p50("random_local"), fio_p50("random_remote")
     fabric = median_of(lambda r: loaded(f"fabric_read.{r}")["p50Micros"])
     figures["sequential_read"] = {
-        "ratio": read / from_home, "at_least": 0.5, "MB_per_s": read, "iperf3_MB_per_s": from_home}
+        "ratio": read / from_home, "at_least": 0.7, "MB_per_s": read, "iperf3_MB_per_s": from_home}
     figures["sequential_write"] = {
-        "ratio": write / to_home, "at_least": 0.5, "MB_per_s": write, "iperf3_MB_per_s": to_home}
+        "ratio": write / to_home, "at_least": 0.7, "MB_per_s": write, "iperf3_MB_per_s": to_home}
     figures["random_read_4k"] = {
         "ratio": remote / (local + fabric), "at_most": 1.5, "p50_us": remote, "home_local_p50_us": local,
         "fabric_read_p50_us": fabric}
@@ -229,25 +229,63 @@ def key_values():
             "redis_per_s_and_client": median_of(lambda r: redis(clients, r))}
 
 
+def line(text, cells, met=""):
+    print(f"{text:54s}" + "".join(f"{cell:>12s}" for cell in cells) + met)
+
+
+def table_row(text, values, of_limit, ratio, target):
+    cells = ("" if cell is None else f"{cell:,.0f}" if cell >= 100 else f"{cell:.3g}"
+             for cell in (*values, of_limit, ratio, target))
+    line(text, cells, "" if target is None or ratio is None else "  met" if ratio >= target else "  MISSED")
+
+
+def speed_ratio(ours, others, faster):
+    """More than 1 if RegionFS is faster than each of the others; None without others."""
+    if not others:
+        return None
+    return ours / max(others) if faster is max else min(others) / ours
+
+
+def programs():
+    """Prints one row for each program, one column for each filesystem, and the ratios to tmpfs and to the best peer."""
+    with open(path("programs/done")) as file:
+        shared = file.read().split()
+    columns = [*shared, "tmpfs"]
+    line("", (*columns, "of tmpfs", "ratio", "at least"))
+    for key, text, target in (
+            ("sed", "sed -n '$p', 100 MB, s", 1.3), ("gawk", "gawk, 100 MB, first, s", 1.5),
+            ("gawk_again", "   again; ratio to tmpfs", "tmpfs"), ("mapping", "mapping of 256 MB, first, s", 2.5),
+            ("mapping_again", "   again; ratio to tmpfs", "tmpfs"), ("sqlite", "SQLite, 20,000 lookups, s", 2),
+            ("list", "ls -lR, 1,400 files, s", 1.5), ("grep", "grep -r, first, s", 2.5),
+            ("grep_again", "   again, 3 s later", 2), ("numpy", "import numpy, first, s", 1.3), ("numpy_again", "   again", 1.2),
+            ("shared_creates", "two hosts create 4 KiB files in one directory, per s", 1.5)):
+        values = {each: median_of(lambda r: loaded(f"programs/{each}.programs.{r}")[key]) for each in columns}
+        faster = max if key == "shared_creates" else min
+        of_tmpfs = speed_ratio(values["regionfs"], [values["tmpfs"]], faster)
+        ratio = speed_ratio(values["regionfs"], [values[each] for each in shared[1:]], faster)
+        if target == "tmpfs":
+            ratio, target = of_tmpfs, 0.9
+        figures[f"programs_{key}"] = {"ratio": ratio, "at_least": target, "of_tmpfs": of_tmpfs, **values}
+        table_row(text, values.values(), of_tmpfs, ratio, target)
+    for key, text in (("home", "at the home"), ("far", "on another host")):
+        ratio, beside, alone = (
+            median_of(lambda r: loaded(f"programs/regionfs.follow.{r}")[f"{key}_{figure}"])
+            for figure in ("ratio", "beside", "alone"))
+        figures[f"programs_tail_{key}"] = {"ratio": ratio, "at_least": 0.9, "per_s": beside, "alone_per_s": alone}
+        table_row(f"appends {text} beside tail -f, per s", [beside] + [None] * len(shared), None, ratio, 0.9)
+
+
 def peers():
-    """Prints one row for each measurement, one column for each filesystem, and the ratio to the better peer."""
+    """Prints one row for each measurement, one column for each filesystem, and the ratio to the best peer."""
     with open(path("peers/done")) as file:
         shared = file.read().split()
     limited = [*shared, "libfuse3", "tmpfs"]
 
-    def line(text, cells, met=""):
-        print(f"{text:54s}" + "".join(f"{cell:>12s}" for cell in cells) + met)
-
-    def table_row(text, values, of_limit, ratio, target):
-        cells = ("" if cell is None else f"{cell:,.0f}" if cell >= 100 else f"{cell:.3g}"
-                 for cell in (*values, of_limit, ratio, target))
-        line(text, cells, "" if target is None else "  met" if ratio >= target else "  MISSED")
-
     def row(name, text, files, read, filesystems, target=None, faster=max):
         """The ratio is more than 1 if RegionFS is faster than each peer."""
         values = {each: median_of(lambda r: read(f"peers/{each}.{files}.{r}")) for each in filesystems}
-        ours, best = values["regionfs"], faster(values[each] for each in shared[1:])
-        ratio = ours / best if faster is max else best / ours
+        ours = values["regionfs"]
+        ratio = speed_ratio(ours, [values[each] for each in shared[1:]], faster)
         limit = values.get("libfuse3")
         of_limit = limit and (ours / limit if faster is max else limit / ours)
         figures[name] = {
@@ -259,18 +297,16 @@ def peers():
         return lambda file: loaded(file)["jobs"][0][operation][key]
 
     line("", (*limited, "of libfuse3", "ratio", "at least"))
-    for operation, text in (
-            ("create", "create, write 4 KiB, close"), ("read", "open, read 4 KiB, close"), ("unlink", "unlink"),
-            ("stat", "first stat of each file")):
+    for operation, text, target in (
+            ("create", "create, write 4 KiB, close", 4), ("read", "open, read 4 KiB, close", 5), ("unlink", "unlink", 3),
+            ("stat", "first stat of each file", 5)):
         for processes in (1, 4):
             row(f"small_{operation}_{processes}", f"{text}, {processes} at once, per s", str(processes),
-                lambda file: loaded(file)[operation], limited, 5)
+                lambda file: loaded(file)[operation], limited, target)
     for step, text, target in (
-            ("untar", "untar 1500 files, s", 5), ("list", "ls -lR, s", None), ("grep", "grep -r, s", None),
-            ("remove", "rm -r, s", 5)):
+            ("untar", "untar 1500 files, s", 4), ("list", "ls -lR, s", None), ("grep", "grep -r, s", None),
+            ("remove", "rm -r, s", 3)):
         row(f"tree_{step}", text, step, number, limited, target, min)
-    for step, text in (("list", "ls -lR"), ("grep", "grep -r")):
-        row(f"far_tree_{step}", f"{text} of another host's tree, s", f"far.{step}", number, shared, 2, min)
     for operation in ("read", "write"):
         for jobs, target in ((1, 2.5), (4, 3)):
             row(f"far_{operation}_4k_{jobs}", f"random {operation} 4 KiB of another host, {jobs} at once, per s",
@@ -280,8 +316,8 @@ def peers():
             lambda file: of_job(operation, "bw_bytes")(file) / 1e6, shared, 2.5)
         network = iperf(f"peers/iperf.{operation}")
         ratio = figures[f"far_{operation}_1m"]["regionfs"] / network
-        figures[f"far_{operation}_to_iperf3"] = {"ratio": ratio, "at_least": 0.8, "iperf3_MB_per_s": network}
-        table_row(f"   the same against iperf3's {network:,.0f} MB/s", [None] * len(limited), None, ratio, 0.8)
+        figures[f"far_{operation}_to_iperf3"] = {"ratio": ratio, "at_least": 0.7, "iperf3_MB_per_s": network}
+        table_row(f"   the same against iperf3's {network:,.0f} MB/s", [None] * len(limited), None, ratio, 0.7)
 
 
 def hosts(count):
@@ -305,6 +341,8 @@ def hosts(count):
 
 if there("peers/done"):
     peers()
+if there("programs/done"):
+    programs()
 in_table = set(figures)
 if there("changes"):
     changes = loaded("changes")

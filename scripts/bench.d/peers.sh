@@ -1,0 +1,124 @@
+# What the parts 'peers' and 'programs' of scripts/bench share: two hosts with RegionFS and its peers. Sourced, never run.
+# shellcheck shell=bash
+: "${here:?}" "${peers?}" # from the part, and from scripts/bench
+
+data=/dev/shm/peers
+# Each filesystem's directory on host 1, whose memory the data of the peers is in, and on host 2, which measures.
+declare -A one=([tmpfs]=$data/tmpfs) two=([tmpfs]=$data/tmpfs)
+# The network filesystems that run, RegionFS first.
+shared=(regionfs)
+
+host() { local i=$1; shift; "$here/cluster" exec "$i" -- "$@"; }
+
+install_glusterfs() {
+  need_server glusterd glusterfs-server
+  need_packages mount.glusterfs:glusterfs-client
+}
+
+install_moosefs() {
+  need_server mfsmaster moosefs-master moosefs-master
+  need_server mfschunkserver moosefs-chunkserver moosefs-chunkserver
+  need_packages mfsmount:moosefs-client
+}
+
+install_sshfs() {
+  need_server sshd openssh-server ssh
+  need_packages sshfs:sshfs
+}
+
+# enter_namespaces ARGUMENT...: runs the script again in namespaces that end with it, however it ends, and with them all that
+# was started and mounted there. The peers find neither the machine's own state of them nor its /run.
+enter_namespaces() {
+  local peer directory
+  if [ "${1:-}" != inside ]; then
+    for peer in $peers; do "install_$peer"; done
+    exec unshare --mount --pid --mount-proc --fork --kill-child -- "$0" inside
+  fi
+  trap 'exit 130' INT
+  trap 'exit 143' TERM
+  # sshd takes no keys from below a directory that others can write to.
+  for directory in /run /dev/shm /var/lib/glusterd /var/log/glusterfs /etc/mfs; do
+    [ ! -d "$directory" ] || mount -t tmpfs -o mode=755 regionfs-bench "$directory"
+  done
+  mkdir -p /run/sshd /run/lock "$data/tmpfs"
+}
+
+start_glusterfs() {
+  local i
+  mkdir "$data/brick"
+  host 1 glusterd
+  host 1 gluster --mode=script volume create files "$address:$data/brick" force
+  host 1 gluster --mode=script volume start files
+  for i in 1 2; do host "$i" mount -t glusterfs "$address:/files" "$data/glusterfs-$i"; done
+}
+
+moosefs_has_room() { [ "$(stat -f -c %a "$data/moosefs-1")" -gt 0 ]; }
+
+start_moosefs() {
+  local i server state=$data/moosefs
+  mkdir -p "$state"/{master,chunkserver,chunks}
+  printf 'MFSM NEW' >"$state/master/metadata.mfs"
+  echo '* / rw,alldirs,admin,maproot=0:0' >"$state/exports"
+  echo "$state/chunks" >"$state/disks"
+  for server in master chunkserver; do
+    printf '%s\n' 'WORKING_USER = root' 'WORKING_GROUP = root' "DATA_PATH = $state/$server" >"$state/$server.cfg"
+  done
+  echo "EXPORTS_FILENAME = $state/exports" >>"$state/master.cfg"
+  printf '%s\n' "MASTER_HOST = $address" "HDD_CONF_FILENAME = $state/disks" >>"$state/chunkserver.cfg"
+  host 1 mfsmaster -c "$state/master.cfg" start
+  host 1 mfschunkserver -c "$state/chunkserver.cfg" start
+  for i in 1 2; do host "$i" mfsmount -H "$address" "$data/moosefs-$i"; done
+  # One copy of each file and no trash, as the others have.
+  host 1 mfssetgoal 1 "$data/moosefs-1"
+  host 1 mfssettrashtime 0 "$data/moosefs-1"
+  wait_for 60 moosefs_has_room
+}
+
+start_sshfs() {
+  local i keys=/run/sshd/keys
+  mkdir -m 700 "$keys"
+  mkdir "$data/sshfs"
+  ssh-keygen -q -t ed25519 -N '' -f "$keys/host"
+  ssh-keygen -q -t ed25519 -N '' -f "$keys/user"
+  cat >"$keys/sshd_config" <<END_OF_CONFIG
+ListenAddress $address
+HostKey $keys/host
+AuthorizedKeysFile $keys/user.pub
+PermitRootLogin prohibit-password
+PasswordAuthentication no
+UsePAM no
+PidFile none
+Subsystem sftp /usr/lib/openssh/sftp-server
+END_OF_CONFIG
+  host 1 "$(command -v sshd)" -f "$keys/sshd_config"
+  for i in 1 2; do
+    host "$i" sshfs -F /dev/null -o "IdentityFile=$keys/user,IdentitiesOnly=yes,BatchMode=yes" \
+      -o "StrictHostKeyChecking=no,UserKnownHostsFile=/dev/null,LogLevel=ERROR" "root@$address:$data/sshfs" "$data/sshfs-$i"
+  done
+}
+
+# start_filesystems MIB: each host lends so much to RegionFS. Leaves out a peer that does not start.
+# shellcheck disable=SC2034 # the parts use one and two
+start_filesystems() {
+  local peer status
+  say "two hosts with regionfs $peers"
+  "$here/cluster" up 2 --memory "${1}M"
+  address=$("$here/cluster" address 1)
+  one[regionfs]=$("$here/cluster" mount-dir 1) two[regionfs]=$("$here/cluster" mount-dir 2)
+  for peer in $peers; do
+    mkdir "$data/$peer"-{1,2}
+    # Not as a condition: there a failing command would not end it.
+    set +e
+    (set -e && "start_$peer") >"$data/$peer.log" 2>&1
+    status=$?
+    set -e
+    if [ "$status" = 0 ]; then
+      shared+=("$peer")
+      one[$peer]=$data/$peer-1 two[$peer]=$data/$peer-2
+    else
+      tail -n 5 "$data/$peer.log" >&2
+      say "leaving out $peer: it does not start here, see above"
+    fi
+  done
+  [ -z "$peers" ] || [ "${#shared[@]}" -gt 1 ] || fail "there is nothing to compare with"
+}
