@@ -17,6 +17,7 @@ import io.regionfs.proto.Create;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DelegatedPartQuery;
 import io.regionfs.proto.FileLock;
+import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
@@ -54,6 +55,8 @@ import org.slf4j.LoggerFactory;
  *       and cache no more; the directory leaves {@link #names}; the service commits the commands
  *       before the return, and the return. Until then, this node sends no command of its own that
  *       could need it.
+ *   <li>Opening a file for reading is no command. It becomes one before the file can lose a name,
+ *       and before its directory is returned.
  *   <li>An existing directory is acquired by one call and its contents are fetched by another. If
  *       the service recalls something unknown to this node meanwhile, it may be in that directory.
  *       Then the node returns the directory unused.
@@ -466,13 +469,31 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
           sender.await(start);
         } else if (sender.isFull(operation.hasCreate())) {
           sender.await(start);
-        } else {
+        } else if (!hasOpenedForReaders(names.endangeredBy(operation), start)) {
           return apply(operation, start);
         }
       }
     } finally {
       sender.lock.unlock();
     }
+  }
+
+  /**
+   * Opens those of the files by commands that programs have opened without one.
+   *
+   * @return whether there were any. The lock may have been released then.
+   */
+  @GuardedBy("sender.lock")
+  private boolean hasOpenedForReaders(List<Long> files, long start) {
+    boolean opened = false;
+    for (long file : files.isEmpty() ? files : service.reportOpen(files)) {
+      if (names.isClosed(file)) {
+        Open.Builder open = Open.newBuilder().setInode(file).setNode(node);
+        Reply reply = apply(Operation.newBuilder().setOpen(open).build(), start);
+        opened |= reply.getErrno() == 0;
+      }
+    }
+    return opened;
   }
 
   /**
@@ -618,10 +639,14 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       sender.lock.lock();
       returning--;
     }
-    Set<Long> directories = withAncestors(wanted);
+    Set<Long> directories;
+    List<Long> left;
+    do {
+      directories = withAncestors(wanted);
+      left = names.leavingWith(directories);
+    } while (hasOpenedForReaders(left, System.nanoTime()));
     List<Long> returned = new ArrayList<>(directories);
     returned.addAll(names.nameless());
-    List<Long> left = names.leavingWith(directories);
     names.remove(left);
     if (!sender.returnsAny()) {
       pending.clear();

@@ -76,6 +76,14 @@ public interface DelegatedDirectories {
     /** Drops everything that is cached of these inodes, also in the kernel. */
     void forget(List<InodeId> inodes);
 
+    /**
+     * Those of the files that are open under a lease ({@link Metadata#openUnderLease}). The caller
+     * opens them by a command.
+     */
+    default List<Long> reportOpen(List<Long> files) {
+      return List.of();
+    }
+
     /** Wakes the requests for locks that have been granted. */
     void granted(List<FileLock> locks);
   }

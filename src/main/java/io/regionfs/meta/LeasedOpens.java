@@ -3,7 +3,9 @@ package io.regionfs.meta;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import io.regionfs.proto.Query;
 import io.regionfs.proto.RenewReply;
+import io.regionfs.proto.Reply;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -16,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * before it removes such a file. The answer to the recall lists the file, and the service then
  * opens it on behalf of this node. Every later answer lists it again, because an answer or a leader
  * can be lost.
+ *
+ * <p>A delegation serves as a lease, too. The node then opens the file by a command of its own
+ * before it removes the file or returns the directory.
  *
  * <p>An open enters the table first and then checks the lease. Whoever ends the lease does that
  * first and then reads the table. So one of them sees the other. Safe for use by many threads.
@@ -44,24 +49,35 @@ final class LeasedOpens {
   }
 
   /** See {@link Metadata#openUnderLease}. */
-  @Nullable Attributes open(InodeId file) {
-    if (leased(file) == null || files.size() >= MOST) {
+  @Nullable Attributes open(InodeId file, DelegatedDirectories delegated) {
+    if (files.size() >= MOST) {
       return null;
     }
     files.put(file, false);
-    Attributes attributes = leased(file);
-    if (attributes == null) {
-      files.remove(file);
+    boolean opened = false;
+    try {
+      Attributes known = granted(file);
+      known = known != null ? known : delegated(file, delegated);
+      // A file without a name ends with its last close, which recalls nothing.
+      opened =
+          known != null && known.type() == FileType.FILE && known.links() > 0 && !known.atHome();
+      return opened ? known : null;
+    } finally {
+      if (!opened && close(file)) {
+        listener.accept(List.of(file));
+      }
     }
-    return attributes;
   }
 
-  private @Nullable Attributes leased(InodeId file) {
+  private @Nullable Attributes granted(InodeId file) {
     long term = cache.term();
     Attributes known = term == allowedTerm ? cache.find(file, CachedInode::attributes) : null;
-    // A file without a name ends with its last close, which recalls nothing.
-    boolean named = known != null && known.type() == FileType.FILE && known.links() > 0;
-    return named && cache.term() == term ? known : null;
+    return cache.term() == term ? known : null;
+  }
+
+  private static @Nullable Attributes delegated(InodeId file, DelegatedDirectories delegated) {
+    Reply own = delegated.answer(Query.newBuilder().setAttributesOf(file.value()));
+    return own == null || own.getErrno() != 0 ? null : Messages.attributes(own.getAttributes());
   }
 
   /** See {@link Metadata#closeUnderLease}. */

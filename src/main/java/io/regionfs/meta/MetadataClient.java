@@ -198,7 +198,7 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public @Nullable Attributes openUnderLease(InodeId file) {
-    return leasedOpens.open(file);
+    return leasedOpens.open(file, commands.delegated());
   }
 
   @Override
@@ -607,6 +607,11 @@ public final class MetadataClient implements Metadata {
       @Override
       public void forget(List<InodeId> inodes) {
         cache.forget(inodes);
+      }
+
+      @Override
+      public List<Long> reportOpen(List<Long> files) {
+        return leasedOpens.report(files.stream().map(InodeId::new).toList());
       }
 
       @Override

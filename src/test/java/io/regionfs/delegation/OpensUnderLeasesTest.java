@@ -268,6 +268,31 @@ class OpensUnderLeasesTest {
   }
 
   @Test
+  void inADelegatedDirectoryAnOpenIsNoCommandUntilItIsNeeded() throws IOException {
+    DelegatingCluster.Node node = cluster.node("worker", true);
+    RegionFileSystem worker = fileSystem(node);
+    InodeId directory = worker.makeDirectory(ROOT, OTHER, 0755, CALLER).inode();
+    InodeId first = worker.makeFile(directory, NAME, 0644, CALLER).inode();
+    InodeId second = worker.makeFile(directory, OTHER, 0644, CALLER).inode();
+    worker.sync();
+    await(() -> cluster.isIdle(node));
+    int calls = cluster.calls.get();
+    worker.open(first, O_RDONLY, CALLER).close();
+    worker.sync();
+    assertThat(cluster.calls).hasValue(calls);
+    try (OpenFile removedHere = openSilently(worker, first);
+        OpenFile removedThere = openSilently(worker, second)) {
+      worker.unlink(directory, NAME);
+      other.unlink(directory, OTHER);
+      assertThat(worker.attributes(first).links()).isZero();
+      assertThat(worker.attributes(second).links()).isZero();
+      removedHere.fsync(false);
+      removedThere.fsync(false);
+    }
+    await(() -> !exists(first) && !exists(second));
+  }
+
+  @Test
   void anOlderServiceIsToldOfEveryOpen() throws IOException {
     OpenFile open = openSilently(reader, file);
     long commits = commits();
@@ -295,7 +320,7 @@ class OpensUnderLeasesTest {
     long seed = Long.getLong("regionfs.opens.seed", System.nanoTime());
     System.out.println("OpensUnderLeasesTest seed " + seed);
     List<InodeId> directories = new ArrayList<>();
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < 3; i++) {
       directories.add(other.makeDirectory(ROOT, Name.of("d" + i), 0755, CALLER).inode());
     }
     int inodes = cluster.replica.read(names -> names.inodes().count());
@@ -306,7 +331,8 @@ class OpensUnderLeasesTest {
       List<Future<?>> running = new ArrayList<>();
       for (int i = 0; i < 2 * nodes.size(); i++) {
         Program program =
-            new Program(nodes.get(i % nodes.size()), directories, new Random(seed + i));
+            new Program(
+                nodes.get(i % nodes.size()), directories, i % nodes.size(), new Random(seed + i));
         Runnable sometimes = i == 0 ? cluster.log::elect : () -> {};
         running.add(threads.submit(() -> program.run(sometimes)));
       }
@@ -329,7 +355,8 @@ class OpensUnderLeasesTest {
 
   private record Opened(InodeId inode, OpenFile file) {}
 
-  private record Program(RegionFileSystem system, List<InodeId> directories, Random random) {
+  private record Program(
+      RegionFileSystem system, List<InodeId> directories, int usual, Random random) {
     private static final int NAMES = 12;
 
     void run(Runnable sometimes) {
@@ -370,8 +397,9 @@ class OpensUnderLeasesTest {
       return system.lookup(directory(), name()).inode();
     }
 
+    /** Mostly one for each node, so that it is delegated now and then. */
     private InodeId directory() {
-      return directories.get(random.nextInt(directories.size()));
+      return directories.get(random.nextInt(20) == 0 ? random.nextInt(directories.size()) : usual);
     }
 
     private Name name() {

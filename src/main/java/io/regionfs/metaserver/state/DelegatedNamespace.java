@@ -186,6 +186,19 @@ public final class DelegatedNamespace {
     return namespace.query(query);
   }
 
+  /** The files that a command may remove; see {@link EndangeredFiles}. */
+  public List<Long> endangeredBy(Operation operation) {
+    return EndangeredFiles.mayExist(operation)
+        ? EndangeredFiles.of(namespace, operation)
+        : List.of();
+  }
+
+  /** Whether the inode is here and no command has opened it. */
+  public boolean isClosed(long id) {
+    Inode inode = inodes.find(id);
+    return inode != null && inode.opens == null;
+  }
+
   /** Applies a command. The caller has given it a time and, for a new inode, a number. */
   public Reply apply(Command command) {
     namespace.mutations().begin();
