@@ -39,6 +39,7 @@ final class StatusText {
                 : "from this host only");
     line(out, "requests", "from the kernel by " + node.get("transport"));
     line(out, "files here", "served " + node.get("filesAtHome"));
+    pageCache(map(status, "pageCache"), out);
     line(out, "fabric", String.valueOf(fabric.get("description")));
     line(
         out,
@@ -71,6 +72,19 @@ final class StatusText {
     if (!nodes.isEmpty()) {
       out.println();
       nodes(nodes, out);
+    }
+  }
+
+  private static void pageCache(Map<?, ?> cache, PrintWriter out) {
+    if (cache.get("enabled") instanceof Boolean enabled) {
+      line(
+          out,
+          "page cache",
+          enabled
+              ? String.format(
+                  "%s hits, %s misses, %s recalls",
+                  cache.get("hits"), cache.get("misses"), cache.get("recalls"))
+              : "off");
     }
   }
 

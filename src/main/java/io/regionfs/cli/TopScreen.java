@@ -51,7 +51,9 @@ final class TopScreen implements AutoCloseable {
           "TIME        the mean time that a request takes",
           "OTHR/s      requests for names, attributes and locks, and to open and close files",
           "KFILE       open files that the host's kernel reads and writes itself; Linux does not",
-          "            tell how much, so these reads and writes are not counted");
+          "            tell how much, so these reads and writes are not counted",
+          "Page cache  opens of other hosts' files that found their pages (hits) or none (misses),",
+          "            and files whose pages were recalled; cached reads are not counted");
 
   private final Terminal terminal;
   private final Display display;

@@ -114,6 +114,14 @@ final class TopTable {
             count(hosts.stream().mapToDouble(host -> rate(host, "writes")).sum()),
             Sizes.format(sum(hosts, "writtenBytes")),
             count(hosts.stream().mapToDouble(host -> rate(host, "others")).sum())));
+    if (sum(hosts, "pageCacheHits") + sum(hosts, "pageCacheMisses") > 0) {
+      plain(
+          String.format(
+              "Page cache since the mounts began: %s hits, %s misses, %s recalls",
+              sum(hosts, "pageCacheHits"),
+              sum(hosts, "pageCacheMisses"),
+              sum(hosts, "pageCacheRecalls")));
+    }
     for (Map<?, ?> trouble : maps(report, "trouble")) {
       lines.add(new Line("TROUBLE " + problem(trouble) + " -> " + cure(trouble), Style.TROUBLE));
     }

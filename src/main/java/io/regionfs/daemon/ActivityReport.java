@@ -165,6 +165,9 @@ final class ActivityReport implements AutoCloseable {
     report.put("pinnedBytes", activity.getPinnedBytes());
     report.put("files", activity.getFiles());
     report.put("passthroughFiles", (long) activity.getPassthroughFiles());
+    report.put("pageCacheHits", activity.getPageCacheHits());
+    report.put("pageCacheMisses", activity.getPageCacheMisses());
+    report.put("pageCacheRecalls", activity.getPageCacheRecalls());
     report.putAll(sample(activity.getNow()));
     report.put("largest", activity.getLargestList().stream().map(ActivityReport::memory).toList());
     return report;

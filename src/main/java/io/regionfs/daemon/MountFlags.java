@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  *     limit
  * @param transport how requests get from the kernel to the node
  * @param passThrough whether the kernel may use the memory of files itself, at their home
+ * @param cache whether the kernel may cache other hosts' files under leases
  * @param coherence when mappings are brought up to date
  * @param dirsync whether a change of names returns only when the metadata service has committed it
  * @param lifetime how long files live that are created through this mount
@@ -38,6 +39,7 @@ public record MountFlags(
     @Nullable Duration timeout,
     Transport transport,
     boolean passThrough,
+    boolean cache,
     Coherence coherence,
     Lifetime lifetime,
     boolean dirsync,
@@ -54,6 +56,7 @@ public record MountFlags(
           null,
           Transport.AUTO,
           PASS_THROUGH,
+          true,
           Coherence.OPEN,
           Lifetime.FILE,
           false,
@@ -66,6 +69,7 @@ public record MountFlags(
   private static final String NON_EMPTY = "nonempty";
   private static final String READ_ONLY_HOST = "read_only_host";
   private static final String REPLICAS = "replicas=";
+  private static final String NO_CACHE = "nocache";
   private static final String NO_ACCESS_TIMES = "noatime";
 
   /** What the mount table shows as the mount's source. */
@@ -95,6 +99,7 @@ public record MountFlags(
     Duration timeout = null;
     Transport transport = Transport.AUTO;
     boolean passThrough = PASS_THROUGH;
+    boolean cache = true;
     Coherence coherence = Coherence.OPEN;
     Lifetime lifetime = Lifetime.FILE;
     boolean dirsync = false;
@@ -128,6 +133,8 @@ public record MountFlags(
         transport = Transport.parse(MountWords.value(option));
       } else if (name.equals("passthrough") || name.equals("nopassthrough")) {
         passThrough = name.equals("passthrough") == isOn(name, option);
+      } else if (name.equals("cache") || name.equals(NO_CACHE)) {
+        cache = name.equals("cache") == isOn(name, option);
       } else if (option.startsWith("coherent=")) {
         coherence = Coherence.parse(MountWords.value(option));
       } else if (option.startsWith("lifetime=")) {
@@ -144,10 +151,10 @@ public record MountFlags(
             "unknown mount option '"
                 + option
                 + "' (known: allow_other, ro, soft, timeout=SECONDS, transport=NAME, passthrough,"
-                + " nopassthrough, coherent=open|notify|none, lifetime=file|owner, sync, dirsync,"
-                + " squash=root|none, read_only_host, noatime, replicas=1|2|3, suid, dev, noexec,"
-                + " nonempty, what only mount(8) uses, and the long options of 'regionfs mount' as"
-                + " memory=4G)");
+                + " nopassthrough, nocache, coherent=open|notify|none, lifetime=file|owner, sync,"
+                + " dirsync, squash=root|none, read_only_host, noatime, replicas=1|2|3, suid, dev,"
+                + " noexec, nonempty, what only mount(8) uses, and the long options of 'regionfs"
+                + " mount' as memory=4G)");
       }
     }
     kernel.removeAll(DEFAULTS);
@@ -157,6 +164,7 @@ public record MountFlags(
         soft && timeout == null ? SOFT : timeout,
         transport,
         passThrough,
+        cache,
         coherence,
         lifetime,
         dirsync,
@@ -178,6 +186,11 @@ public record MountFlags(
       throw new IllegalArgumentException("timeout '" + text + "' is not between 1 and 1000000");
     }
     return Duration.ofSeconds(seconds);
+  }
+
+  /** With {@code coherent=none} pages stay until a refresh, which the page cache cannot allow. */
+  boolean usesPageCache() {
+    return cache && coherence != Coherence.NONE;
   }
 
   /** Whether to mount over a directory that is not empty, which hides its contents. */
@@ -224,6 +237,9 @@ public record MountFlags(
     }
     if (passThrough != PASS_THROUGH) {
       words.add(passThrough ? "passthrough" : "nopassthrough");
+    }
+    if (!cache) {
+      words.add(NO_CACHE);
     }
     if (dirsync) {
       words.add("dirsync");

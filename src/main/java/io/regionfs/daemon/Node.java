@@ -587,6 +587,7 @@ public final class Node implements ServingProcess {
         .withAllowOther(defaults.allowOther() || flags.allowOther())
         .withNonEmpty(flags.nonEmpty())
         .withTransport(flags.transport())
+        .withPageCache(flags.usesPageCache())
         .withSquashRoot(flags.squash() == Squash.ROOT)
         .withTransportCache(options.stateDirectory().resolve("transport"))
         .withMountOptions(flags.forKernel());

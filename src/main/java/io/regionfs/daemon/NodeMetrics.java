@@ -100,6 +100,21 @@ final class NodeMetrics {
         "Open files that the kernel reads and writes itself",
         mount,
         FuseMount::passedFiles);
+    counter(
+        "page.cache.hits",
+        "Opens of other hosts' files that kept the kernel's pages",
+        mount,
+        m -> m.pageCache().hits());
+    counter(
+        "page.cache.misses",
+        "Cached opens of other hosts' files that began without pages",
+        mount,
+        m -> m.pageCache().misses());
+    counter(
+        "page.cache.recalls",
+        "Files whose cached pages were lost with their lease",
+        mount,
+        m -> m.pageCache().recalls());
   }
 
   /** Micrometer cannot take over buckets that are counted already, so this goes around it. */

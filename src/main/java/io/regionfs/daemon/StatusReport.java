@@ -3,6 +3,7 @@ package io.regionfs.daemon;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
 import io.regionfs.fuse.FuseMount;
+import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.meta.Membership;
 import io.regionfs.region.CopyKeeper;
 import io.regionfs.region.CopyRepairs;
@@ -79,6 +80,7 @@ final class StatusReport {
     Map<String, @Nullable Object> copies = copies();
     status.put("copies", copies);
     status.put("homeCalls", homeCalls());
+    status.put("pageCache", pageCache());
     Map<String, @Nullable Object> service = new LinkedHashMap<>();
     service.put("clusterId", membership.clusterId());
     service.put("embedded", entry.ownsCluster());
@@ -135,6 +137,16 @@ final class StatusReport {
     node.put("transport", mount.transport().toString());
     node.put("filesAtHome", passThrough.get());
     return node;
+  }
+
+  private Map<String, @Nullable Object> pageCache() {
+    PageCache.Counts counts = mount.pageCache();
+    Map<String, @Nullable Object> cache = new LinkedHashMap<>();
+    cache.put("enabled", counts.enabled());
+    cache.put("hits", counts.hits());
+    cache.put("misses", counts.misses());
+    cache.put("recalls", counts.recalls());
+    return cache;
   }
 
   private static Map<String, @Nullable Object> regions(LentStatus memory) {

@@ -14,6 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +45,7 @@ final class ChangePoller implements AutoCloseable {
 
   private final OpenInodes inodes;
   private final TwinEvictor keeper;
+  private final Predicate<InodeId> needsRefresh;
   private final Map<InodeId, Watched> watched = new ConcurrentHashMap<>();
   private final ScheduledThreadPoolExecutor executor;
 
@@ -65,8 +67,13 @@ final class ChangePoller implements AutoCloseable {
     }
   }
 
-  /** The caller closes both arguments. */
-  ChangePoller(OpenInodes inodes, TwinEvictor keeper) {
+  /**
+   * The caller closes the first two arguments.
+   *
+   * @param needsRefresh see {@link FileSystem.ForgetListener#needsRefresh}
+   */
+  ChangePoller(OpenInodes inodes, TwinEvictor keeper, Predicate<InodeId> needsRefresh) {
+    this.needsRefresh = needsRefresh;
     this.inodes = inodes;
     this.keeper = keeper;
     executor = new ScheduledThreadPoolExecutor(THREADS, DaemonThreads.named("page-watch"));
@@ -108,7 +115,9 @@ final class ChangePoller implements AutoCloseable {
     try {
       if (one.pages.mayBeKept()) {
         one.idle = 0;
-        compare(one);
+        if (needsRefresh.test(inode)) {
+          compare(one);
+        }
       }
     } catch (FsException e) {
       LOG.debug("whether inode {} has changed is not known: {}", inode, e.getMessage());

@@ -131,6 +131,11 @@ public interface FileSystem {
    */
   default void passThroughUsable(boolean usable) {}
 
+  /** Whether this host is the file's home. Then the kernel need not cache its bytes. */
+  default boolean isAtThisHost(Attributes file) {
+    return true;
+  }
+
   /** A buffer for reads and writes; the caller closes it. */
   TransferBuffer newBuffer(int bytes);
 
@@ -172,7 +177,20 @@ public interface FileSystem {
       forget(inode);
     }
 
+    /** As {@link #forget}, and another host may write the file next. May wait for a moment. */
+    default void recalled(InodeId inode) {
+      forget(inode);
+    }
+
     void forgetAll();
+
+    /**
+     * False if dropping the file's pages would change nothing: no other host can have written the
+     * file since they were read, and no program can have stored into them.
+     */
+    default boolean needsRefresh(InodeId inode) {
+      return true;
+    }
 
     /**
      * Has the kernel ask soon for the attributes of a file that is passed through. Does not wait.

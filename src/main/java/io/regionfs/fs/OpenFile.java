@@ -7,6 +7,7 @@ import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
+import io.regionfs.model.RegionStat;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -67,6 +68,25 @@ public interface OpenFile extends AutoCloseable {
   default void writePages(long offset, TransferBuffer source, int position, int length) {
     write(offset, source, position, length, false);
   }
+
+  /**
+   * Follows a {@link #write} whose bytes the kernel has also put into its pages. Later stores
+   * through mappings are compared with these bytes.
+   */
+  default void wroteThroughPages(long offset, TransferBuffer source, int position, int length) {}
+
+  /** Size and times as the file's home has them now. Fails as a read would. */
+  default RegionStat stat() {
+    throw new FsException(Errno.EOPNOTSUPP, "no home");
+  }
+
+  /** False if reads fail, because the file has ended or a lock was lost. Does not wait. */
+  default boolean isUsable() {
+    return true;
+  }
+
+  /** The kernel may read pages that it has already. This counts for the access time. */
+  default void markRead() {}
 
   /**
    * Whether the kernel may keep its pages of mappings when this file is opened. Otherwise it drops

@@ -10,6 +10,8 @@ import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
+import io.regionfs.model.RegionStat;
+import java.time.Instant;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +25,8 @@ final class RegionFile implements OpenFile {
    * write the file.
    */
   private static final long MAX_COPY_BYTES = 64 << 20;
+
+  private static final RegionStat EMPTY = new RegionStat(0, 0, Instant.EPOCH, Instant.EPOCH);
 
   private final OpenInodes.Hold hold;
   private final OpenFlags flags;
@@ -108,6 +112,11 @@ final class RegionFile implements OpenFile {
     requireReadable();
     OffsetChecks.checkOffset(offset);
     OffsetChecks.checkOffset(length);
+    markRead();
+  }
+
+  @Override
+  public void markRead() {
     if (flags.marksRead()) {
       hold.inode().accessTime().read();
     }
@@ -191,6 +200,35 @@ final class RegionFile implements OpenFile {
   @Override
   public void dropPages(long offset, long length) {
     hold.inode().pages().drop(offset, offset + length);
+  }
+
+  @Override
+  public void wroteThroughPages(long offset, TransferBuffer source, int position, int length) {
+    hold.inode().pages().wroteThrough(offset, source.address() + position, length);
+  }
+
+  @Override
+  public RegionStat stat() {
+    locks.requireKept();
+    Region region = regionIfWritten();
+    try {
+      RegionStat stat = region == null ? EMPTY : region.stat();
+      hold.inode().pages().sizeTold(stat.size());
+      return stat;
+    } catch (FsException e) {
+      throw explained(e);
+    }
+  }
+
+  @Override
+  public boolean isUsable() {
+    try {
+      locks.requireKept();
+      hold.inode().requireUsable();
+      return true;
+    } catch (FsException e) {
+      return false;
+    }
   }
 
   @Override

@@ -77,7 +77,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.coherence = options.coherence();
     this.keeper = new TwinEvictor(options.twinBytes());
     this.inodes = new OpenInodes(metadata, regions, policy, keeper, options.accessTimes());
-    this.watch = coherence == Coherence.NOTIFY ? new ChangePoller(inodes, keeper) : null;
+    this.watch =
+        coherence == Coherence.NOTIFY ? new ChangePoller(inodes, keeper, this::needsRefresh) : null;
     if (watch != null) {
       keeper.tell(watch::given);
     }
@@ -259,9 +260,14 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
    * file, because a lock may protect data anywhere in it.
    */
   private void refreshAtLock(InodeId inode) {
-    if (coherence != Coherence.NONE) {
+    if (coherence != Coherence.NONE && needsRefresh(inode)) {
       refresh(inode);
     }
+  }
+
+  private boolean needsRefresh(InodeId inode) {
+    ForgetListener listener = forgetListener;
+    return listener == null || listener.needsRefresh(inode);
   }
 
   /**
@@ -424,6 +430,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @Override
+  public boolean isAtThisHost(Attributes file) {
+    return file.home().equals(self) && !file.stripes().exist();
+  }
+
+  @Override
   public boolean hasLocks() {
     return true;
   }
@@ -444,7 +455,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     return regions.newBuffer(bytes);
   }
 
-  /** The service gives no lease on a file that any node has open for writing. */
+  /** The service gives no lease on a file that another node has open for writing. */
   @Override
   public long leasedNanos(InodeId inode) {
     return metadata.leasedNanos(inode);
@@ -501,8 +512,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     public void recalled(InodeId inode) {
       prefetched.drop(inode);
       boolean passed = inodes.recalled(inode);
-      forget(inode);
+      inodes.forget(inode);
       ForgetListener listener = forgetListener;
+      if (listener != null) {
+        listener.recalled(inode);
+      }
       if (passed && listener != null) {
         listener.refresh(inode);
       }
@@ -531,6 +545,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     inodes.reopenAll();
     ForgetListener listener = forgetListener;
     if (listener != null) {
+      listener.forgetAll(); // reads that have to fail now must reach this node
       inodes.passed().forEach(listener::refresh); // recalls did not reach this node meanwhile
     }
     exporters.resume();

@@ -142,7 +142,7 @@ final class Dispatcher implements AutoCloseable {
       case Opcode.READ -> files.read(in, out);
       case Opcode.WRITE -> files.write(in, out);
       case Opcode.LOOKUP -> names.lookup(in, out);
-      case Opcode.GETATTR -> inodes.getattr(in, out);
+      case Opcode.GETATTR -> inodes.getattr(in, out, files.askingForAttributes(in));
       case Opcode.SETATTR -> inodes.setattr(in, out, files.truncatedBy(in));
       case Opcode.READLINK -> inodes.readlink(in, out);
       case Opcode.STATX -> inodes.statx(in, out);

@@ -56,6 +56,7 @@ final class EntryReplies {
       Sender sender) {
     long inodeMark = caches.mark(found.inode());
     Attributes current = current(found, inodeMark);
+    caches.pageCache().beforeAttributes(current, 0);
     long now = caches.now();
     // From here to the reply, nothing waits for another host.
     boolean known = caches.lookedUp(found.inode());

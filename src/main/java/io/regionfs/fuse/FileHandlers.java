@@ -4,6 +4,7 @@ import io.regionfs.data.BackingFile;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
+import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.protocol.Reply;
@@ -15,6 +16,7 @@ import io.regionfs.fuse.protocol.RequestLayout.Create;
 import io.regionfs.fuse.protocol.RequestLayout.Fallocate;
 import io.regionfs.fuse.protocol.RequestLayout.Flush;
 import io.regionfs.fuse.protocol.RequestLayout.Fsync;
+import io.regionfs.fuse.protocol.RequestLayout.GetAttr;
 import io.regionfs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fuse.protocol.RequestLayout.Lseek;
 import io.regionfs.fuse.protocol.RequestLayout.Open;
@@ -29,6 +31,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.posix.Capabilities;
+import io.regionfs.posix.LibC;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -64,8 +67,19 @@ final class FileHandlers implements AutoCloseable {
   /**
    * @param backing the file that the kernel may use itself; null if there is none
    * @param pages why the kernel reads pages of the file
+   * @param cache null if the file is passed through, or the page cache is off
    */
-  private record Opened(OpenFile file, @Nullable BackingFile backing, DirectSplices.Pages pages) {}
+  private record Opened(
+      OpenFile file,
+      @Nullable BackingFile backing,
+      DirectSplices.Pages pages,
+      PageCache.@Nullable Descriptor cache) {
+    void written(long end) {
+      if (cache != null) {
+        cache.written(end);
+      }
+    }
+  }
 
   /** The caller closes the parameters. */
   FileHandlers(
@@ -91,7 +105,8 @@ final class FileHandlers implements AutoCloseable {
     int open = in.int32(Open.FLAGS) & ~FileSystem.OPEN_KILLS;
     int flags = kills ? open | FileSystem.OPEN_KILLS : open;
     OpenFile file = fileSystem.open(in.node(), flags, in.caller());
-    boolean unused = sendOpened(out, ReplyLayout.Header.BYTES, file);
+    boolean unused =
+        sendOpened(out, ReplyLayout.Header.BYTES, opened(in.node(), file, flags, in.thread()));
   }
 
   /** The open file through which a SETATTR request changes the size; null if there is none. */
@@ -106,18 +121,15 @@ final class FileHandlers implements AutoCloseable {
     int flags = in.int32(Create.FLAGS);
     long mark = caches.mark(in.node());
     FileSystem.Created created = createNew(in, flags);
-    send(out, in.node(), in.name(Create.NAME), mark, created);
+    send(in, out, in.name(Create.NAME), mark, created);
   }
 
   private void send(
-      Reply out, InodeId directory, @Nullable Name name, long mark, FileSystem.Created created) {
+      Request in, Reply out, @Nullable Name name, long mark, FileSystem.Created created) {
+    int flags = in.int32(Create.FLAGS) | LibC.O_DIRECT; // there is nothing to cache yet
+    Opened opened = opened(created.attributes().inode(), created.file(), flags, in.thread());
     entries.sendCreated(
-        out,
-        directory,
-        name,
-        mark,
-        created.attributes(),
-        () -> sendOpened(out, Entry.END, created.file()));
+        out, in.node(), name, mark, created.attributes(), () -> sendOpened(out, Entry.END, opened));
   }
 
   /**
@@ -151,15 +163,14 @@ final class FileHandlers implements AutoCloseable {
     int mode = in.int32(Create.MODE) & PERMISSION_BITS;
     FileSystem.Created created =
         fileSystem.createUnnamed(in.node(), mode, in.int32(Create.FLAGS), in.caller(Create.UMASK));
-    send(out, in.node(), null, KernelCaches.NOT_LEASED, created);
+    send(in, out, null, KernelCaches.NOT_LEASED, created);
   }
 
-  private boolean sendOpened(Reply out, int at, OpenFile file) {
-    Opened opened = opened(file);
+  private boolean sendOpened(Reply out, int at, Opened opened) {
     int id = opened.backing == null ? PassThrough.NONE : passThrough.acquire(opened.backing);
     long handle = files.add(opened);
     out.int64(at + ReplyLayout.Open.HANDLE, handle);
-    out.int32(at + ReplyLayout.Open.FLAGS, id == PassThrough.NONE ? served(file) : PASSED);
+    out.int32(at + ReplyLayout.Open.FLAGS, id == PassThrough.NONE ? served(opened) : PASSED);
     out.int32(at + ReplyLayout.Open.BACKING_ID, id);
     boolean sent = out.send(at + ReplyLayout.Open.BYTES);
     if (!sent) {
@@ -168,13 +179,21 @@ final class FileHandlers implements AutoCloseable {
     return sent;
   }
 
-  private static int served(OpenFile file) {
-    return file.keepsPages() ? SERVED | ReplyLayout.Open.KEEP_CACHE : SERVED;
+  private static int served(Opened opened) {
+    PageCache.Descriptor cache = opened.cache;
+    boolean keepsPages = opened.file.keepsPages() || (cache != null && cache.keepsPages());
+    return (cache != null && cache.isCached() ? 0 : SERVED)
+        | (keepsPages ? ReplyLayout.Open.KEEP_CACHE : 0);
   }
 
-  private static Opened opened(OpenFile file) {
+  private Opened opened(InodeId inode, OpenFile file, int flags, int thread) {
     try {
-      return new Opened(file, file.backing(), new DirectSplices.Pages());
+      BackingFile backing = file.backing();
+      return new Opened(
+          file,
+          backing,
+          new DirectSplices.Pages(),
+          backing == null ? caches.pageCache().open(inode, file, flags, thread) : null);
     } catch (RuntimeException e) {
       file.close();
       throw e;
@@ -185,7 +204,26 @@ final class FileHandlers implements AutoCloseable {
     if (opened.backing != null) {
       passThrough.release(opened.backing);
     }
+    if (opened.cache != null) {
+      opened.cache.close();
+    }
     opened.file.close();
+  }
+
+  /** The open file whose read has caused a GETATTR request; null if there is none. */
+  PageCache.@Nullable Descriptor askingForAttributes(Request in) {
+    return (in.int32(GetAttr.FLAGS) & GetAttr.HAS_HANDLE) == 0
+        ? null
+        : files.get(in.int64(GetAttr.HANDLE)).cache;
+  }
+
+  /** The open file of a request that takes or releases a lock. */
+  OpenFile toLock(Request in) {
+    Opened opened = files.get(in.int64(Handle.HANDLE));
+    if (opened.cache != null) {
+      opened.cache.locking(in.thread());
+    }
+    return opened.file;
   }
 
   /** The open file that the request names. */
@@ -203,6 +241,12 @@ final class FileHandlers implements AutoCloseable {
     long offset = in.offset(Read.OFFSET);
     if ((in.int32(Read.READ_FLAGS) & Read.HAS_LOCK_OWNER) != 0) {
       file.read(offset, length, out.staging(), out);
+    } else if (opened.cache != null && opened.cache.isCurrent()) {
+      // A program that touches a mapping at random gets only the pages that it asks for.
+      if (opened.cache.missed(length) && !SystemCall.of(in.thread()).equals(SystemCall.FAULT)) {
+        opened.cache.prefetch();
+      }
+      file.readPages(offset, length, out.staging(), out);
     } else if (splices.begin(in, opened.pages)) {
       file.readPages(offset, length, out.staging(), out);
       splices.dropLater(() -> file.dropPages(offset, length));
@@ -212,7 +256,7 @@ final class FileHandlers implements AutoCloseable {
   }
 
   void write(Request in, Reply out) {
-    OpenFile file = file(in);
+    Opened opened = files.get(in.int64(Handle.HANDLE));
     int length = in.int32(Write.SIZE);
     in.check(Write.DATA, length);
     long offset = in.offset(Write.OFFSET);
@@ -220,15 +264,16 @@ final class FileHandlers implements AutoCloseable {
     int flags = in.int32(Write.WRITE_FLAGS);
     if ((flags & Write.FROM_CACHE) != 0) {
       // Pages are written back to their own offset, even if the file was opened with O_APPEND.
-      file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
+      opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
     } else {
-      write(in, file, offset, length);
+      write(in, opened, offset, length);
     }
     out.int64(ReplyLayout.Write.SIZE, length);
     out.send(ReplyLayout.Write.END);
   }
 
-  private void write(Request in, OpenFile file, long offset, int length) {
+  private void write(Request in, Opened opened, long offset, int length) {
+    OpenFile file = opened.file;
     boolean written = false;
     try {
       boolean killsSetId = (in.int32(Write.WRITE_FLAGS) & Write.KILL_SET_ID) != 0;
@@ -236,7 +281,11 @@ final class FileHandlers implements AutoCloseable {
       boolean append = (in.int32(Write.OPEN_FLAGS) & O_APPEND) != 0;
       file.write(offset, in.buffer(), in.inBuffer(Write.DATA), length, append);
       written = true;
+      if (opened.cache != null && opened.cache.isCached()) {
+        file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
+      }
     } finally {
+      opened.written(offset + length);
       if (!written) {
         failedWrites.failed(in.thread(), in.int64(Handle.HANDLE));
       }
@@ -269,13 +318,17 @@ final class FileHandlers implements AutoCloseable {
   }
 
   void fallocate(Request in, Reply out) {
-    OpenFile file = file(in);
+    Opened opened = files.get(in.int64(Handle.HANDLE));
     FallocateMode mode = mode(in.int32(Fallocate.MODE));
     long offset = in.offset(Fallocate.OFFSET);
     long length = in.offset(Fallocate.LENGTH);
     checkEnd(offset, length);
-    killForCaller(in, file);
-    file.allocate(mode, offset, length);
+    killForCaller(in, opened.file);
+    try {
+      opened.file.allocate(mode, offset, length);
+    } finally {
+      opened.written(offset + length);
+    }
     out.send();
   }
 
@@ -304,7 +357,17 @@ final class FileHandlers implements AutoCloseable {
       throw new FsException(Errno.EINVAL, "copy_file_range has no flags");
     }
     killForCaller(in, target.file);
-    long copied = target.file.copyFrom(source.file, from, to, length, out.staging());
+    long copied = 0;
+    try {
+      copied = target.file.copyFrom(source.file, from, to, length, out.staging());
+    } finally {
+      target.written(to + copied);
+    }
+    // The kernel has cut the length off at the size that it knows, and would end the next call
+    // there.
+    if (source.backing == null) {
+      caches.pageCache().followSize(in.node(), source.file, in.thread());
+    }
     out.int64(ReplyLayout.Write.SIZE, copied);
     out.send(ReplyLayout.Write.END);
   }

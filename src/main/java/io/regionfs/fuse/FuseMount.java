@@ -3,6 +3,7 @@ package io.regionfs.fuse;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.activity.MountActivity;
+import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.transport.DeviceRequestLoop;
 import io.regionfs.fuse.transport.RequestLoop;
@@ -111,6 +112,9 @@ public final class FuseMount implements AutoCloseable {
           default -> session.channel();
         };
     RequestService service = new RequestService(channel, fileSystem, clock, options.squashRoot());
+    if (options.pageCache()) {
+      service.pageCache().enable();
+    }
     RequestLoop requestLoop =
         channel instanceof StoppableChannel rings
             ? new RingRequestLoop(
@@ -242,6 +246,11 @@ public final class FuseMount implements AutoCloseable {
   /** How often files were opened that the kernel reads, writes and maps itself. */
   public long passedOpens() {
     return service.passedOpens();
+  }
+
+  /** How the kernel's page cache was used since the start. */
+  public PageCache.Counts pageCache() {
+    return service.pageCache().counts();
   }
 
   /** What programs have done in it since the start. */

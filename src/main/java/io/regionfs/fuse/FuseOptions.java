@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  *     null, nothing is measured and AUTO means THREADS
  * @param passThrough the kernel may read, write and map memory of this host itself; needs root and
  *     Linux 6.9
+ * @param pageCache the kernel caches other hosts' files under leases
  * @param squashRoot root of this host has only the rights of the user nobody
  * @param mountOptions further options of libfuse and mount(8), such as "ro" or "noatime"
  */
@@ -31,6 +32,7 @@ public record FuseOptions(
     Transport transport,
     @Nullable Path transportCache,
     boolean passThrough,
+    boolean pageCache,
     boolean squashRoot,
     List<String> mountOptions) {
   private static final Path FUSE_CONF = Path.of("/etc/fuse.conf");
@@ -51,7 +53,15 @@ public record FuseOptions(
 
   static FuseOptions defaultsOf(int uid) {
     return new FuseOptions(
-        DEFAULT_MAX_THREADS, uid == ROOT, false, Transport.AUTO, null, true, false, List.of());
+        DEFAULT_MAX_THREADS,
+        uid == ROOT,
+        false,
+        Transport.AUTO,
+        null,
+        true,
+        true,
+        false,
+        List.of());
   }
 
   /** Whether this process may mount for other users. */
@@ -75,6 +85,7 @@ public record FuseOptions(
         transport,
         transportCache,
         passThrough,
+        pageCache,
         squashRoot,
         mountOptions);
   }
@@ -87,6 +98,7 @@ public record FuseOptions(
         transport,
         transportCache,
         passThrough,
+        pageCache,
         squashRoot,
         mountOptions);
   }
@@ -99,6 +111,7 @@ public record FuseOptions(
         transport,
         transportCache,
         passThrough,
+        pageCache,
         squashRoot,
         mountOptions);
   }
@@ -111,13 +124,22 @@ public record FuseOptions(
         wanted,
         transportCache,
         passThrough,
+        pageCache,
         squashRoot,
         mountOptions);
   }
 
   public FuseOptions withTransportCache(Path file) {
     return new FuseOptions(
-        maxThreads, allowOther, nonEmpty, transport, file, passThrough, squashRoot, mountOptions);
+        maxThreads,
+        allowOther,
+        nonEmpty,
+        transport,
+        file,
+        passThrough,
+        pageCache,
+        squashRoot,
+        mountOptions);
   }
 
   public FuseOptions withPassThrough(boolean allowed) {
@@ -128,6 +150,20 @@ public record FuseOptions(
         transport,
         transportCache,
         allowed,
+        pageCache,
+        squashRoot,
+        mountOptions);
+  }
+
+  public FuseOptions withPageCache(boolean used) {
+    return new FuseOptions(
+        maxThreads,
+        allowOther,
+        nonEmpty,
+        transport,
+        transportCache,
+        passThrough,
+        used,
         squashRoot,
         mountOptions);
   }
@@ -140,6 +176,7 @@ public record FuseOptions(
         transport,
         transportCache,
         passThrough,
+        pageCache,
         squash,
         mountOptions);
   }
@@ -152,6 +189,7 @@ public record FuseOptions(
         transport,
         transportCache,
         passThrough,
+        pageCache,
         squashRoot,
         options);
   }

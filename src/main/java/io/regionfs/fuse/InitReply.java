@@ -2,6 +2,7 @@ package io.regionfs.fuse;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.KernelCaches;
+import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.cache.PageInvalidator;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.protocol.FuseLimits;
@@ -35,6 +36,9 @@ final class InitReply {
 
   /** Requests contain the umask. It does not apply if the directory has a default ACL. */
   private static final long DONT_MASK = 1L << 6;
+
+  /** A read through the page cache first asks for expired attributes: {@link PageCache}. */
+  private static final long AUTO_INVAL_DATA = 1L << 12;
 
   private static final long ASYNC_DIO = 1L << 15;
   private static final long PARALLEL_DIROPS = 1L << 18;
@@ -113,6 +117,7 @@ final class InitReply {
             | (fileSystem.hasLocks() ? LOCKS : 0)
             | (fileSystem.killsPrivileges() ? HANDLE_KILLPRIV_V2 : 0)
             | (mayPass ? PASSTHROUGH : 0)
+            | (options.pageCache() ? AUTO_INVAL_DATA : 0)
             | needed;
   }
 

@@ -3,6 +3,7 @@ package io.regionfs.fuse;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
+import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout;
 import io.regionfs.fuse.protocol.ReplyLayout.StatFs;
@@ -43,21 +44,37 @@ final class InodeHandlers {
     this.failedWrites = failedWrites;
   }
 
-  void getattr(Request in, Reply out) {
-    attributes(in, out, AttributeWriter::sendAttributes);
+  /**
+   * @param reader the open file whose read asks; null for other calls
+   */
+  void getattr(Request in, Reply out, PageCache.@Nullable Descriptor reader) {
+    Attributes uncached =
+        reader == null ? caches.pageCache().imposedBy(in.thread()) : reader.beforeRead(in.thread());
+    if (uncached != null) {
+      AttributeWriter.sendAttributes(out, uncached, 0);
+      return;
+    }
+    attributes(in, out, AttributeWriter::sendAttributes, reader);
   }
 
   void statx(Request in, Reply out) {
-    attributes(in, out, AttributeWriter::sendStatx);
+    attributes(in, out, AttributeWriter::sendStatx, null);
   }
 
   /** Sends the attributes. The kernel may cache them unless the file's home has newer ones. */
-  private void attributes(Request in, Reply out, Sender sender) {
+  private void attributes(
+      Request in, Reply out, Sender sender, PageCache.@Nullable Descriptor reader) {
     InodeId inode = in.node();
     long mark = caches.mark(inode);
     Attributes attributes = retries.attributes(in);
+    if (reader != null) {
+      var unused = reader.beforeRead(in.thread()); // the lease may have ended meanwhile
+    }
+    PageCache pages = caches.pageCache();
+    pages.beforeAttributes(attributes, in.thread());
     long now = caches.now();
-    long nanos = attributes.atHome() ? 0 : caches.keepAttributes(inode, mark);
+    long nanos =
+        attributes.atHome() && !pages.isCurrent(inode) ? 0 : caches.keepAttributes(inode, mark);
     sender.send(out, attributes, nanos);
     caches.sent(inode, now);
   }
@@ -74,6 +91,9 @@ final class InodeHandlers {
         caches.isRefreshing(in.thread()) || failedWrites.isUndoneBy(in)
             ? fileSystem.attributes(in.node())
             : set(in, truncated);
+    if (has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE)) {
+      caches.pageCache().resized(in.node(), attributes.size());
+    }
     AttributeWriter.sendAttributes(out, attributes, 0);
   }
 

@@ -67,13 +67,13 @@ final class LockHandlers {
   }
 
   void setlk(Request in, Reply out) {
-    files.file(in).lock(request(in), false);
+    files.toLock(in).lock(request(in), false);
     out.send();
   }
 
   /** As {@link #setlk}, but waits until the lock is free. */
   void setlkw(Request in, Reply out) {
-    OpenFile file = files.file(in);
+    OpenFile file = files.toLock(in);
     LockRequest wanted = request(in);
     try {
       file.lock(wanted, false);

@@ -3,6 +3,7 @@ package io.regionfs.fuse;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.activity.MountActivity;
 import io.regionfs.fuse.cache.KernelCaches;
+import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.Reply;
@@ -65,6 +66,10 @@ public final class RequestService implements RequestHandler {
     for (WorkerPool pool : pools) {
       pool.growIfNobodyReads();
     }
+  }
+
+  PageCache pageCache() {
+    return caches.pageCache();
   }
 
   /** What was served since the start. */

@@ -141,12 +141,10 @@ final class CachedQueries {
     return found;
   }
 
-  /** Caches attributes, unless the home has the authoritative size and times. */
+  /** Caches attributes. Those of a file that is being written are granted to its only writer. */
   private void keep(Question question, Reply reply, Attributes found) {
-    if (!found.atHome()) {
-      boolean noXattrs = reply.getAttributes().getNoXattrs();
-      cache.fill(question, reply.getGrant(), found.inode(), cached -> put(cached, found, noXattrs));
-    }
+    boolean noXattrs = reply.getAttributes().getNoXattrs();
+    cache.fill(question, reply.getGrant(), found.inode(), cached -> put(cached, found, noXattrs));
   }
 
   private static void put(CachedInode cached, Attributes found, boolean noXattrs) {

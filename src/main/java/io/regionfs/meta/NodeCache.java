@@ -298,17 +298,17 @@ final class NodeCache {
    */
   void extend(long term, long sentNanos, long leaseNanos) {
     heard(term);
-    boolean gap;
+    long end = sentNanos + leaseNanos;
     synchronized (this) {
-      gap = !isHeld();
-      if (gap) {
-        store = noneOf(store.term());
+      if (isHeld()) {
+        leaseEnd = end - leaseEnd > 0 ? end : leaseEnd;
+        return;
       }
-      long end = sentNanos + leaseNanos;
-      leaseEnd = gap || end - leaseEnd > 0 ? end : leaseEnd;
     }
-    if (gap) {
-      tellAll();
+    tellAll(); // first: what the listener has kept must not count as covered by the new lease
+    synchronized (this) {
+      store = noneOf(store.term());
+      leaseEnd = end;
     }
   }
 

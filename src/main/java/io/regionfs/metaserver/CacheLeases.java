@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -67,6 +68,8 @@ import org.jspecify.annotations.Nullable;
  *       without a call. So a grant leaves the table only by a recall, or by a command of the node
  *       that says that it has dropped the inode; a node does not say so of such a file. See {@link
  *       RemovalFences}.
+ *   <li><b>The only writer of a file</b> gets a lease on it, although the home has its size and
+ *       times. A further writer counts as a change.
  *   <li><b>Nodes that write a file</b> count as holders of a lease on it when it gets a set-user-id
  *       bit, a set-group-id bit or a capability. A write removes these, and the nodes do not ask
  *       before each write whether there are any.
@@ -257,11 +260,15 @@ final class CacheLeases implements AutoCloseable {
     if (holder == null || !namespace.nodes().isLiving(request.getNode())) {
       return reply;
     }
+    long asked = query.getPartialLease() ? 0 : query.getAttributesOf();
+    if (asked != 0 && namespace.isOnlyWriter(asked, request.getNode())) {
+      return granted(namespace, reply, holder, List.of(asked), inode -> true);
+    }
     List<Long> keepable = AffectedInodes.keepable(namespace, query, reply);
     if (query.getPartialLease()) {
       keepable = keepable.stream().map(PartialLeases::key).toList();
     }
-    return granted(namespace, reply, holder, keepable, now);
+    return granted(namespace, reply, holder, keepable, inode -> recalls.isCool(inode, now));
   }
 
   /**
@@ -281,7 +288,11 @@ final class CacheLeases implements AutoCloseable {
   }
 
   private Reply granted(
-      Namespace namespace, Reply reply, LeaseHolder holder, List<Long> inodes, long now) {
+      Namespace namespace,
+      Reply reply,
+      LeaseHolder holder,
+      List<Long> inodes,
+      LongPredicate worthIt) {
     // A page has left room for its grants.
     int most = reply.hasPage() ? RpcTransport.MAX_CALL_BYTES : RpcTransport.MAX_MESSAGE_BYTES;
     int room = most - ENVELOPE_BYTES - reply.getSerializedSize();
@@ -291,7 +302,7 @@ final class CacheLeases implements AutoCloseable {
         continue;
       }
       room -= BYTES_PER_GRANT;
-      if (room >= 0 && recalls.isCool(inode, now) && grants.add(inode, holder.number())) {
+      if (room >= 0 && worthIt.test(inode) && grants.add(inode, holder.number())) {
         granted.add(inode);
       }
     }

@@ -17,7 +17,7 @@ class MountFlagsTest {
         MountFlags.parse(
             List.of(
                 "allow_other,timeout=5",
-                "ro,nosuid,nopassthrough,transport=spin,coherent=none,lifetime=owner,dirsync,squash=root,read_only_host,noatime,replicas=2"));
+                "ro,nosuid,nopassthrough,nocache,transport=spin,coherent=none,lifetime=owner,dirsync,squash=root,read_only_host,noatime,replicas=2"));
     assertThat(flags)
         .isEqualTo(
             new MountFlags(
@@ -25,6 +25,7 @@ class MountFlagsTest {
                 true,
                 Duration.ofSeconds(5),
                 Transport.SPIN,
+                false,
                 false,
                 Coherence.NONE,
                 Lifetime.OWNER,

@@ -21,8 +21,8 @@ import java.util.concurrent.atomic.AtomicLong;
  * <ul>
  *   <li>It never reads and writes the same page at the same time.
  *   <li>It drops pages only when it is told to, or when they are clean.
- *   <li>It drops all pages of a file whenever the file is opened. So pages that it gets while
- *       nobody has the file open for writing need no twins.
+ *   <li>It drops all pages of a file when the file is opened for writing. So pages that it gets
+ *       while nobody has the file open for writing need no twins.
  * </ul>
  *
  * <p>The monitor is held to copy and compare pages, never while a thread waits for a home or for
@@ -219,6 +219,23 @@ public final class InodePages {
           twins.markWhole(page);
         }
       }
+    }
+  }
+
+  /**
+   * A write has gone through the kernel's pages. The kernel keeps those that the write has filled,
+   * although it never read them, so they get twins now.
+   */
+  public void wroteThrough(long offset, long bytes, int length) {
+    long from = Math.min(offset + length, (offset + PAGE - 1) / PAGE * PAGE);
+    long to = Math.max(from, (offset + length) / PAGE * PAGE);
+    written(offset, bytes, (int) (from - offset));
+    written(to, bytes + (to - offset), (int) (offset + length - to));
+    if (to > from) {
+      long now = time.get();
+      givenAt.accumulateAndGet(now, Math::max);
+      forgetRange(from, to);
+      remember(now, from, (int) (to - from), bytes + (from - offset), (int) (to - from));
     }
   }
 

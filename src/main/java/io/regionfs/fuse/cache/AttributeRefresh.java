@@ -5,11 +5,10 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.threads.DaemonThreads;
-import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,19 +29,13 @@ import org.slf4j.LoggerFactory;
  * answer may have to wait for the thread that reports the change. The separate thread ends when
  * there is nothing left to do.
  *
- * <p>Source: fuse_encode_fh, fuse_change_attributes and fuse_do_setattr in fs/fuse,
- * open_by_handle_at(2), utimensat(2).
+ * <p>Source: fuse_change_attributes and fuse_do_setattr in fs/fuse, utimensat(2).
  */
 public final class AttributeRefresh {
   private static final Logger LOG = LoggerFactory.getLogger(AttributeRefresh.class);
-  private static final int FILEID_INO64_GEN = 0x81;
-  private static final int HANDLE_BYTES = 12;
-  private static final int HANDLE = 0;
-  private static final int TIMES = 32;
-  private static final int BYTES = TIMES + 32;
-  private static final int O_PATH = 010000000;
+  private static final int TIMES_BYTES = 32;
 
-  private final Path mountPoint;
+  private final KernelInodes inodes;
 
   @GuardedBy("this")
   private final Set<InodeId> waiting = new LinkedHashSet<>();
@@ -56,8 +49,8 @@ public final class AttributeRefresh {
    */
   private volatile int asking;
 
-  AttributeRefresh(Path mountPoint) {
-    this.mountPoint = mountPoint;
+  AttributeRefresh(KernelInodes inodes) {
+    this.inodes = inodes;
   }
 
   /** Refreshes the inode soon, in another thread. */
@@ -90,40 +83,25 @@ public final class AttributeRefresh {
   private void run() {
     asking = LibC.INSTANCE.gettid();
     for (ArrayDeque<InodeId> next = next(); !next.isEmpty(); next = next()) {
-      long memory = Memory.allocate(BYTES);
-      int root = LibC.INSTANCE.open(mountPoint.toString(), LibC.O_DIRECTORY | LibC.O_CLOEXEC, 0);
-      try {
-        @Nullable InodeId inode;
-        while (root >= 0 && (inode = next.poll()) != null) {
-          ask(root, inode, memory);
-        }
-      } finally {
-        if (root >= 0) {
-          LibC.INSTANCE.close(root);
-        }
-        Memory.free(memory);
-      }
+      next.forEach(this::ask);
     }
   }
 
-  private static void ask(int root, InodeId inode, long memory) {
-    Memory.putInt(memory + HANDLE, HANDLE_BYTES);
-    Memory.putInt(memory + HANDLE + 4, FILEID_INO64_GEN);
-    Memory.putInt(memory + HANDLE + 8, (int) (inode.value() >>> 32));
-    Memory.putInt(memory + HANDLE + 12, (int) inode.value());
-    Memory.putInt(memory + HANDLE + 16, 0); // the generation, which is 0 for all our inodes
-    int file = LibC.INSTANCE.open_by_handle_at(root, memory + HANDLE, O_PATH | LibC.O_CLOEXEC);
+  private void ask(InodeId inode) {
+    int file = inodes.open(inode, List.of());
     if (file < 0) {
-      LOG.debug("inode {} is not refreshed: errno {}", inode, LibC.errno());
+      LOG.debug("inode {} is not refreshed: the kernel does not know it", inode);
       return;
     }
-    Memory.putLong(memory + TIMES, 0);
-    Memory.putLong(memory + TIMES + 8, LibC.UTIME_NOW);
-    Memory.putLong(memory + TIMES + 16, 0);
-    Memory.putLong(memory + TIMES + 24, LibC.UTIME_OMIT);
-    if (LibC.INSTANCE.utimensat(file, "", memory + TIMES, LibC.AT_EMPTY_PATH) != 0) {
+    long times = Memory.allocate(TIMES_BYTES);
+    Memory.putLong(times, 0);
+    Memory.putLong(times + 8, LibC.UTIME_NOW);
+    Memory.putLong(times + 16, 0);
+    Memory.putLong(times + 24, LibC.UTIME_OMIT);
+    if (LibC.INSTANCE.utimensat(file, "", times, LibC.AT_EMPTY_PATH) != 0) {
       LOG.debug("inode {} has no attributes: errno {}", inode, LibC.errno());
     }
+    Memory.free(times);
     LibC.INSTANCE.close(file);
   }
 }

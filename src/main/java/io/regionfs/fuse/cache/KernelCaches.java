@@ -73,6 +73,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   private final PageInvalidator pages;
   private final KernelNames names = new KernelNames();
   private final NameInvalidator nameInvalidator;
+  private final PageCache pageCache;
   private final LongSupplier clock;
   private volatile @Nullable AttributeRefresh refresh;
   private final KernelCacheShard[] shards = new KernelCacheShard[1 << SHARD_BITS];
@@ -101,6 +102,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     this.notifier = new KernelNotifier(channel);
     this.pages = new PageInvalidator(channel, waiting, received);
     this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, clock, waiting);
+    this.pageCache = new PageCache(fileSystem, pages, this::changed);
     this.clock = clock;
     for (int i = 0; i < shards.length; i++) {
       shards[i] = new KernelCacheShard(notifier, names);
@@ -136,6 +138,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   /** The kernel has dropped this many lookups of the inode. */
   public void forgotten(InodeId inode, long lookups) {
     shard(inode).forgotten(inode.value(), lookups);
+    pageCache.forgotten(inode);
   }
 
   /**
@@ -145,6 +148,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   public long keepAttributes(InodeId inode, long mark) {
     long leased = mark == NOT_LEASED ? 0 : leased(inode);
     return leased > 0
+            && pageCache.allowsValidAttributes(inode)
             && shard(inode).giveAttributes(inode.value(), mark, clock.getAsLong(), leased + MARGIN)
         ? leased
         : 0;
@@ -247,13 +251,30 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
    */
   public void sent(InodeId inode, long givenAt) {
     if (clock.getAsLong() - givenAt > MARGIN) {
-      forget(inode);
+      shard(inode).forget(inode.value(), clock.getAsLong());
     }
   }
 
   @Override
   public void forget(InodeId inode) {
+    pageCache.revoke(inode);
     shard(inode).forget(inode.value(), clock.getAsLong());
+  }
+
+  @Override
+  public void recalled(InodeId inode) {
+    pageCache.recall(inode);
+    forget(inode);
+  }
+
+  @Override
+  public boolean needsRefresh(InodeId inode) {
+    return pageCache.needsRefresh(inode);
+  }
+
+  /** The kernel's cache of the bytes of files. */
+  public PageCache pageCache() {
+    return pageCache;
   }
 
   @Override
@@ -263,6 +284,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
 
   @Override
   public void forgetAll() {
+    pageCache.recallAll();
     for (KernelCacheShard shard : shards) {
       shard.forgetAll(clock.getAsLong());
     }
@@ -287,7 +309,9 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
 
   /** Programs can use the mount from now on. */
   public void mountedAt(Path mountPoint) {
-    refresh = new AttributeRefresh(mountPoint);
+    KernelInodes inodes = new KernelInodes(mountPoint);
+    pageCache.mounted(inodes);
+    refresh = new AttributeRefresh(inodes);
     // Since Linux 6.16 the kernel can drop names, and waits for WRITE requests that it sent
     // earlier.
     if (!notifier.canDropNames()) {
@@ -325,6 +349,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   @Override
   public void close() {
     refresh = null;
+    pageCache.close();
     pages.close();
     nameInvalidator.close();
     notifier.close();

@@ -39,8 +39,8 @@ import org.slf4j.LoggerFactory;
  *   <li>A thread that calls {@link #drop} holds no lock that these handlers might take.
  * </ul>
  *
- * <p>The message does not wait for the lock of an inode. So the handlers of OPEN, SETXATTR, SETLK
- * and FALLOCATE may call {@link #drop}.
+ * <p>The message does not wait for the lock of an inode. So the handlers of OPEN, SETXATTR, SETLK,
+ * FALLOCATE, GETATTR and LOOKUP may call {@link #drop}.
  *
  * <p>Before Linux 6.16 the message does not wait for WRITE requests that the kernel sent earlier.
  * Then this class waits for them, see {@link PendingPageWrites}.
@@ -69,6 +69,7 @@ public final class PageInvalidator implements AutoCloseable {
   private final Runnable waiting;
   private final Supplier<BooleanSupplier> received;
   private final AtomicInteger state = new AtomicInteger();
+  private final SizeNotices sizes = new SizeNotices();
   private final PendingPageWrites writes = new PendingPageWrites();
 
   /** Null if the kernel itself waits for WRITE requests that it sent earlier. */
@@ -127,6 +128,19 @@ public final class PageInvalidator implements AutoCloseable {
           message + InvalidInode.LENGTH, length > Long.MAX_VALUE - offset ? TO_THE_END : length);
       KernelNotifier.check(KernelNotifier.INVAL_INODE, channel.tell(message, InvalidInode.END));
       settle(inode);
+    } finally {
+      end();
+    }
+  }
+
+  /** Makes the size that the kernel knows at least this. Waits as {@link #drop} does. */
+  void raiseSize(long inode, long size) {
+    if (size <= 0 || !begin()) {
+      return;
+    }
+    try {
+      waiting.run();
+      sizes.send(channel, inode, size);
     } finally {
       end();
     }
@@ -211,6 +225,7 @@ public final class PageInvalidator implements AutoCloseable {
       }
       left = deadline - System.nanoTime();
     }
+    sizes.close();
     SelfRequest known = selfRequest;
     selfRequest = null;
     if (known != null && inFlight() == 0) {

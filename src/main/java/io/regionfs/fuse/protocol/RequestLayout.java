@@ -75,6 +75,17 @@ public final class RequestLayout {
     private SetAttr() {}
   }
 
+  /** struct fuse_getattr_in. */
+  public static final class GetAttr {
+    public static final int FLAGS = Header.BYTES;
+    public static final int HANDLE = FLAGS + 8;
+
+    /** A read or lseek(2) asks, through the open file with this handle. */
+    public static final int HAS_HANDLE = 1;
+
+    private GetAttr() {}
+  }
+
   /** struct fuse_forget_in. */
   public static final class Forget {
     public static final int LOOKUPS = Header.BYTES;

@@ -343,6 +343,12 @@ public final class Namespace {
     return inode != null && !inode.isAtHome();
   }
 
+  /** Whether this node has the file open for writing, and no other one. */
+  public boolean isOnlyWriter(long id, int node) {
+    Inode inode = inodes.find(id);
+    return inode != null && inode.opens != null && inode.opens.writers().equals(List.of(node));
+  }
+
   /**
    * A checksum of the whole state. Replicas that applied the same commands have the same one. The
    * time to compute it does not grow with the number of inodes.

@@ -1,0 +1,217 @@
+package io.regionfs.fuse.cache;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.InodeId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the node knows about the kernel's pages of one file. {@link PageCache} explains the terms.
+ * Safe for use by many threads; the monitor is never held during a wait.
+ */
+final class CachedFile {
+  static final long UNKNOWN_SIZE = -1;
+
+  /** No more threads are recorded that may have mapped the file. */
+  private static final int MOST_USERS = 16;
+
+  final InodeId inode;
+
+  /** Held while the kernel's size and pages are corrected. Only such work waits for it. */
+  final ReentrantLock revalidation = new ReentrantLock();
+
+  @GuardedBy("this")
+  private int opens;
+
+  @GuardedBy("this")
+  private int writers;
+
+  /** The open files that depend on the size that the kernel knows. */
+  @GuardedBy("this")
+  private final List<OpenFile> readers = new ArrayList<>(1);
+
+  /** How many of the readers read through the page cache. Written under the monitor. */
+  private volatile int cachedReaders;
+
+  /** Threads that have opened or locked the file. Empty if there were too many. */
+  @GuardedBy("this")
+  private final List<Integer> users = new ArrayList<>(1);
+
+  @GuardedBy("this")
+  private boolean tooManyUsers;
+
+  /** Counts the events after which pages may be stale. Written under the monitor. */
+  private volatile long generation;
+
+  private volatile boolean current;
+
+  /** The kernel's size of the file is at most this. */
+  @GuardedBy("this")
+  private long size = UNKNOWN_SIZE;
+
+  /** The attributes that the kernel was told last. */
+  private volatile @Nullable Attributes told;
+
+  @GuardedBy("this")
+  private int misses;
+
+  CachedFile(InodeId inode) {
+    this.inode = inode;
+  }
+
+  synchronized void opened(boolean write, int thread) {
+    opens++;
+    writers += write ? 1 : 0;
+    usedBy(thread);
+  }
+
+  synchronized void closed(boolean write) {
+    opens--;
+    writers -= write ? 1 : 0;
+    if (opens == 0) {
+      users.clear();
+      tooManyUsers = false;
+    }
+  }
+
+  synchronized boolean isOpen() {
+    return opens > 0;
+  }
+
+  synchronized boolean isWritable() {
+    return writers > 0;
+  }
+
+  synchronized void usedBy(int thread) {
+    if (!tooManyUsers && !users.contains(thread)) {
+      tooManyUsers = users.size() == MOST_USERS;
+      if (tooManyUsers) {
+        users.clear();
+      } else {
+        users.add(thread);
+      }
+    }
+  }
+
+  /** The threads that have opened or locked the file; empty if they are not all known. */
+  synchronized List<Integer> users() {
+    return List.copyOf(users);
+  }
+
+  /** Adds a reader that does not use the page cache. */
+  synchronized void addDirectReader(OpenFile file) {
+    readers.add(file);
+  }
+
+  /**
+   * Adds a reader that uses the page cache, unless the attributes may be out of date.
+   *
+   * @param since the generation from before the attributes were read
+   */
+  synchronized boolean addCachedReader(OpenFile file, Attributes attributes, long since) {
+    if (generation != since) {
+      return false;
+    }
+    readers.add(file);
+    cachedReaders = cachedReaders + 1;
+    size = Math.max(size, attributes.size());
+    if (told == null) {
+      told = attributes;
+    }
+    return true;
+  }
+
+  synchronized void removeReader(OpenFile file, boolean cached) {
+    readers.remove(file);
+    cachedReaders = cachedReaders - (cached ? 1 : 0);
+    if (readers.isEmpty()) {
+      size = UNKNOWN_SIZE;
+      told = null;
+    }
+  }
+
+  boolean hasCachedReaders() {
+    return cachedReaders > 0;
+  }
+
+  /** One of the readers; null if there is none. */
+  synchronized @Nullable OpenFile reader() {
+    return readers.isEmpty() ? null : readers.get(0);
+  }
+
+  synchronized int readers() {
+    return readers.size();
+  }
+
+  long generation() {
+    return generation;
+  }
+
+  boolean isCurrent() {
+    return current;
+  }
+
+  /**
+   * The kernel has dropped all pages under a lease. They are current from now on, unless a reader
+   * has to fail: the kernel would answer it without asking.
+   *
+   * @param since the generation from before the lease was checked
+   */
+  synchronized void confirm(long since) {
+    if (generation == since && !current && readers.stream().allMatch(OpenFile::isUsable)) {
+      current = true;
+      misses = 0;
+    }
+  }
+
+  /** The pages may be stale from now on. Returns whether they were current. */
+  synchronized boolean revoke() {
+    boolean was = current;
+    generation = generation + 1;
+    current = false;
+    return was;
+  }
+
+  /** As {@link #revoke}, because this host has changed bytes before this offset. */
+  synchronized boolean written(long end) {
+    mayKnowSize(end);
+    return revoke();
+  }
+
+  synchronized long size() {
+    return size;
+  }
+
+  /** The kernel may take this as the size. */
+  synchronized void mayKnowSize(long bytes) {
+    if (!readers.isEmpty()) {
+      size = Math.max(size, bytes);
+    }
+  }
+
+  /**
+   * The kernel has this size now.
+   *
+   * @param before the value of {@link #size} before the home was asked
+   */
+  synchronized void resized(long before, long bytes) {
+    size = size == before ? bytes : Math.max(size, bytes);
+  }
+
+  @Nullable Attributes told() {
+    return told;
+  }
+
+  synchronized void told(Attributes attributes) {
+    told = readers.isEmpty() ? null : attributes;
+  }
+
+  /** Counts a small read of pages. Returns how many there were since the pages became current. */
+  synchronized int missed() {
+    return ++misses;
+  }
+}

@@ -1,0 +1,78 @@
+package io.regionfs.fuse.cache;
+
+import io.regionfs.posix.Architecture;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import io.regionfs.threads.DaemonThreads;
+import java.util.concurrent.Semaphore;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Has the kernel read a whole file that programs read at random, as a database does. A small read
+ * takes about as long as 128 KiB do in sequence. So this begins when the small reads have cost a
+ * quarter of what the whole file will. Thread-safe.
+ */
+final class Prefetcher {
+  /** Larger reads are the kernel's own read-ahead. */
+  static final int SMALL_READ_BYTES = 16 << 10;
+
+  private static final long BYTES_PER_MISS = 512 << 10;
+  private static final int LEAST_MISSES = 32;
+  private static final long MOST_BYTES = 1L << 30;
+
+  /** Pages of a file that is open for writing have twins, whose memory is limited. */
+  private static final long MOST_WRITABLE_BYTES = 192 << 20;
+
+  private static final long PIECE_BYTES = 1 << 20;
+  private static final int PIECES_IN_FLIGHT = 2;
+  private static final long READAHEAD = Architecture.choose(187, 213);
+
+  private final Semaphore running = new Semaphore(2);
+
+  /** Counts a small read. Returns true once, when the whole file has become worth reading. */
+  static boolean isDue(CachedFile file) {
+    long size = file.size();
+    return file.missed() == Math.max(LEAST_MISSES, size / BYTES_PER_MISS)
+        && size <= (file.isWritable() ? MOST_WRITABLE_BYTES : MOST_BYTES);
+  }
+
+  /** Reads the file in another thread, for as long as it is wanted. */
+  void start(KernelInodes inodes, CachedFile file, BooleanSupplier wanted) {
+    if (running.tryAcquire()) {
+      DaemonThreads.start(
+          () -> {
+            try {
+              read(inodes, file, wanted);
+            } finally {
+              running.release();
+            }
+          },
+          "fuse-prefetch");
+    }
+  }
+
+  private static void read(KernelInodes inodes, CachedFile file, BooleanSupplier wanted) {
+    int path = inodes.open(file.inode, file.users());
+    if (path < 0) {
+      return;
+    }
+    int descriptor = LibC.INSTANCE.open("/proc/self/fd/" + path, LibC.O_CLOEXEC, 0);
+    LibC.INSTANCE.close(path);
+    if (descriptor < 0) {
+      return;
+    }
+    long oneByte = Memory.allocate(1);
+    try {
+      for (long at = 0; at < file.size() && wanted.getAsBoolean(); at += PIECE_BYTES) {
+        long unused = LibC.INSTANCE.syscall(READAHEAD, descriptor, at, PIECE_BYTES, 0, 0, 0);
+        long earlier = at - (PIECES_IN_FLIGHT - 1) * PIECE_BYTES;
+        if (earlier >= 0 && LibC.INSTANCE.pread(descriptor, oneByte, 1, earlier) < 0) {
+          return;
+        }
+      }
+    } finally {
+      Memory.free(oneByte);
+      LibC.INSTANCE.close(descriptor);
+    }
+  }
+}

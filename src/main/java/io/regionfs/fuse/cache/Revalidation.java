@@ -1,0 +1,170 @@
+package io.regionfs.fuse.cache;
+
+import io.regionfs.fs.FileSystem;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.posix.LibC;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Corrects the kernel's pages and size of an open file whose pages are not current.
+ *
+ * <p>Dropping pages makes the kernel discard every answer to a GETATTR that is under way, also the
+ * one that this is done for. So what these answers would change has to reach the kernel otherwise:
+ *
+ * <ul>
+ *   <li>A larger size, by a message. The last page goes first, because it ends in zeros.
+ *   <li>A smaller size, another mode or another owner, by a GETATTR that the node causes itself.
+ *       Meanwhile it sends no other message about the file.
+ * </ul>
+ *
+ * <p>All this is done under the file's lock, and the size is read from the home under it, too. So
+ * an older size never replaces a newer one.
+ */
+final class Revalidation {
+  private static final Logger LOG = LoggerFactory.getLogger(Revalidation.class);
+
+  /** The kernel also discards an answer while a write of this host extends the file. */
+  private static final int ATTEMPTS = 20;
+
+  private final FileSystem fileSystem;
+  private final PageInvalidator kernel;
+  private final Supplier<@Nullable KernelInodes> inodes;
+
+  /** The answers for the node's own GETATTR requests, by the thread that causes them. */
+  private final Map<Integer, Supplier<Attributes>> imposed = new ConcurrentHashMap<>();
+
+  /**
+   * @param inodes returns null until programs can use the mount
+   */
+  Revalidation(
+      FileSystem fileSystem, PageInvalidator kernel, Supplier<@Nullable KernelInodes> inodes) {
+    this.fileSystem = fileSystem;
+    this.kernel = kernel;
+    this.inodes = inodes;
+  }
+
+  /** Whether the kernel may use its pages without asking. */
+  boolean isTrusted(CachedFile file) {
+    // In this order: the pages were revoked before any later lease began.
+    return fileSystem.leasedNanos(file.inode) > 0 && file.isCurrent();
+  }
+
+  /**
+   * Leaves the kernel with the home's size and without old pages, for a read that is about to use
+   * them. Needs no metadata service.
+   */
+  void beforeRead(CachedFile file, OpenFile reader, int thread) {
+    locked(file, () -> correct(file, reader, null, true, thread));
+  }
+
+  /**
+   * Makes sure that the kernel has the size, mode and owner of these attributes, or newer ones.
+   *
+   * @param attributes null: only the size is corrected
+   */
+  void beforeAttributes(CachedFile file, @Nullable Attributes attributes, int thread) {
+    locked(
+        file,
+        () -> {
+          OpenFile reader = file.reader();
+          if (reader != null) {
+            correct(file, reader, attributes, false, thread);
+          }
+        });
+  }
+
+  /** Runs the work while no reader of the file can be closed. EINTR. */
+  private static void locked(CachedFile file, Runnable work) {
+    try {
+      file.revalidation.lockInterruptibly();
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted at the pages of inode " + file.inode, e);
+    }
+    try {
+      work.run();
+    } finally {
+      file.revalidation.unlock();
+    }
+  }
+
+  private void correct(
+      CachedFile file, OpenFile reader, @Nullable Attributes latest, boolean read, int thread) {
+    long generation = file.generation();
+    boolean leased = fileSystem.leasedNanos(file.inode) > 0;
+    long known = file.size();
+    long size = !read && latest != null && latest.size() == known ? known : reader.stat().size();
+    Attributes before = file.told();
+    if (latest != null) {
+      file.told(latest);
+    }
+    boolean dropsAll = read || (leased && latest != null && file.hasCachedReaders());
+    if (dropsAll) {
+      kernel.drop(file.inode.value(), 0, Long.MAX_VALUE);
+    } else if (size > known && known != CachedFile.UNKNOWN_SIZE) {
+      kernel.drop(file.inode.value(), known, Long.MAX_VALUE);
+    }
+    Attributes told = file.told();
+    if (told != null && (size < known || (before != null && !hasSameRights(before, told)))) {
+      impose(file, () -> told.with(reader.stat()), thread);
+    }
+    kernel.raiseSize(file.inode.value(), size);
+    file.resized(known, told == null ? Math.max(known, size) : size);
+    if (dropsAll && leased) {
+      file.confirm(generation);
+    }
+  }
+
+  private static boolean hasSameRights(Attributes a, Attributes b) {
+    return a.mode() == b.mode() && a.uid() == b.uid() && a.gid() == b.gid();
+  }
+
+  /**
+   * Asks for the attributes until the kernel has accepted an answer. If the inode cannot be
+   * reached, the kernel learns of the smaller size from the first READ that ends early.
+   */
+  private void impose(CachedFile file, Supplier<Attributes> answer, int thread) {
+    KernelInodes mounted = inodes.get();
+    List<Integer> threads = new ArrayList<>(List.of(thread));
+    threads.addAll(file.users());
+    int descriptor = mounted == null ? -1 : mounted.open(file.inode, threads);
+    if (descriptor < 0) {
+      LOG.debug("The kernel's inode {} cannot be reached", file.inode);
+      return;
+    }
+    int self = LibC.INSTANCE.gettid();
+    imposed.put(
+        self,
+        () -> {
+          Attributes now = answer.get();
+          file.mayKnowSize(now.size());
+          return now;
+        });
+    try {
+      for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+        KernelInodes.Stat answered = KernelInodes.ask(descriptor);
+        if (answered.inode() == 0 || answered.equals(KernelInodes.known(descriptor))) {
+          return;
+        }
+      }
+    } finally {
+      imposed.remove(self);
+      LibC.INSTANCE.close(descriptor);
+    }
+  }
+
+  /** The answer to a GETATTR of this thread if the node has caused it; otherwise null. */
+  @Nullable Attributes imposedBy(int thread) {
+    Supplier<Attributes> answer = imposed.isEmpty() ? null : imposed.get(thread);
+    return answer == null ? null : answer.get();
+  }
+}
