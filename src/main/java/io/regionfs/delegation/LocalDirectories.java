@@ -100,6 +100,9 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   @GuardedBy("sender.lock")
   private final Set<Long> unknown = new HashSet<>();
 
+  @GuardedBy("sender.lock")
+  private final TreeWalks walks = new TreeWalks();
+
   private final KnownParents parents = new KnownParents();
 
   /** How many threads are returning directories, and have not removed them from the names. */
@@ -593,7 +596,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   // ---- returning directories
 
   @Override
-  public void recalled(List<Long> inodes) {
+  public void recalled(List<Long> inodes, boolean forOthers) {
     sender.lock.lock();
     try {
       List<Long> held = new ArrayList<>();
@@ -606,6 +609,9 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
           recalledUnknown(inode);
         }
         // Otherwise a command that removes the inode, or its return, is on its way.
+      }
+      if (holdsAny && forOthers && inodes.size() == 1) {
+        held.addAll(walks.alsoNeeded(names, inodes.get(0), System.nanoTime()));
       }
       if (holdsAny) {
         var unused = giveBack(held);

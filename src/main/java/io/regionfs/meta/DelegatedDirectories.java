@@ -50,7 +50,7 @@ public interface DelegatedDirectories {
         }
 
         @Override
-        public void recalled(List<Long> inodes) {}
+        public void recalled(List<Long> inodes, boolean forOthers) {}
 
         @Override
         public void sync() {}
@@ -122,8 +122,12 @@ public interface DelegatedDirectories {
    */
   @Nullable Reply carryOut(Operation.Builder operation);
 
-  /** The service wants these directories back, or the directories of these files. */
-  void recalled(List<Long> inodes);
+  /**
+   * The service wants these directories back, or the directories of these files.
+   *
+   * @param forOthers whether another node needs them, rather than a command of this one
+   */
+  void recalled(List<Long> inodes, boolean forOthers);
 
   /** Returns when the service has committed everything that was carried out here. */
   void sync();

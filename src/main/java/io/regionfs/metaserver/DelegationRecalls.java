@@ -159,7 +159,7 @@ final class DelegationRecalls implements AutoCloseable {
         } else if (!replica.<Boolean>read(names -> names.nodes().isLiving(holder))) {
           end(directory, one, away(directory, holder));
         } else {
-          ask(holder, directories);
+          ask(holder, directories, one.byOthers);
           await(one);
         }
       }
@@ -179,9 +179,10 @@ final class DelegationRecalls implements AutoCloseable {
             + ", which is away and has not said what it changed there");
   }
 
-  private void ask(int holder, List<Long> directories) throws InterruptedException {
+  private void ask(int holder, List<Long> directories, boolean forOthers)
+      throws InterruptedException {
     if (nodes != null) {
-      Recall.Builder recall = Recall.newBuilder().setTerm(term);
+      Recall.Builder recall = Recall.newBuilder().setTerm(term).setForOthers(forOthers);
       directories.stream().limit(LeaseHolder.MOST_AT_ONCE).forEach(recall::addDelegated);
       Reply reply = nodes.call(holder, Request.newBuilder().setRecall(recall), ATTEMPT);
       if (reply == null || reply.getErrno() != 0) {

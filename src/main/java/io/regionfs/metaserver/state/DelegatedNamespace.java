@@ -226,6 +226,11 @@ public final class DelegatedNamespace {
     return all;
   }
 
+  /** The parent of a directory that is here; 0 for any other inode. */
+  public long parentOf(long directory) {
+    return inodes.find(directory) instanceof Directory found ? found.parent : 0;
+  }
+
   /** The files that are open and have no name. They leave with any directory. */
   public List<Long> nameless() {
     List<Long> found = new ArrayList<>();
