@@ -11,6 +11,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A filesystem addressed by inode numbers, as in the kernel's requests. The kernel checks
@@ -36,6 +37,11 @@ public interface FileSystem {
    * Keeps a file for a second from now on, even if it has no names. ENOENT if it no longer exists.
    */
   default void keep(InodeId file) {}
+
+  /** Null if permission checks cost the same as {@link #attributes}. */
+  default @Nullable SharedDirectories sharedDirectories() {
+    return null;
+  }
 
   /** chmod, chown, utimens and truncate in one step, as in FUSE_SETATTR. */
   Attributes setAttributes(InodeId inode, AttributeChange change);

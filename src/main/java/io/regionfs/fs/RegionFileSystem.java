@@ -112,6 +112,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @Override
+  public SharedDirectories sharedDirectories() {
+    return new SharedDirectories(metadata, directories, new ProtectedInodes(this));
+  }
+
+  @Override
   public void keep(InodeId file) {
     inodes.keep(file);
   }

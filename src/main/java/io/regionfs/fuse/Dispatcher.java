@@ -34,6 +34,7 @@ final class Dispatcher implements AutoCloseable {
   private final LockHandlers locks;
   private final Interrupts interrupts;
   private final EstaleRetries retries;
+  private final SharedCreates creates;
   private final PathWalks walks;
   private final @Nullable RootSquash rootSquash;
 
@@ -54,6 +55,7 @@ final class Dispatcher implements AutoCloseable {
     this.walks = new PathWalks(caches, retries);
     EntryReplies entries = new EntryReplies(fileSystem, caches);
     this.names = new NameHandlers(fileSystem, caches, entries, retries);
+    this.creates = new SharedCreates(fileSystem, entries, retries);
     FailedWrites failedWrites = new FailedWrites();
     this.inodes = new InodeHandlers(fileSystem, caches, retries, failedWrites);
     this.files = new FileHandlers(fileSystem, caches, entries, passThrough, failedWrites);
@@ -138,6 +140,9 @@ final class Dispatcher implements AutoCloseable {
   }
 
   private void dispatch(int opcode, Request in, Reply out) {
+    if (creates.answers(opcode, in, out)) {
+      return;
+    }
     switch (opcode) {
       case Opcode.READ -> files.read(in, out);
       case Opcode.WRITE -> files.write(in, out);
@@ -156,7 +161,7 @@ final class Dispatcher implements AutoCloseable {
       case Opcode.RENAME2 -> names.rename2(in, out);
       case Opcode.LINK -> names.link(in, out);
       case Opcode.OPEN -> files.open(in, out);
-      case Opcode.CREATE -> files.create(in, out);
+      case Opcode.CREATE -> creates.create(in, () -> files.create(in, out));
       case Opcode.TMPFILE -> files.tmpfile(in, out);
       case Opcode.RELEASE -> files.release(in, out);
       case Opcode.FLUSH -> files.flush(in, out);

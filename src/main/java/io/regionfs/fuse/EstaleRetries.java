@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.Request;
+import io.regionfs.fuse.protocol.RequestLayout.Header;
 import io.regionfs.fuse.protocol.RequestLayout.Rename;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -69,7 +70,19 @@ final class EstaleRetries {
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Retry(
-      int opcode, long end, boolean done, @Nullable Attributes found, byte @Nullable [] target) {}
+      int opcode,
+      long end,
+      boolean done,
+      @Nullable Attributes found,
+      byte @Nullable [] target,
+      @Nullable Reserved reserved) {}
+
+  /** See {@link #reserve}. */
+  private record Reserved(InodeId directory, Name name, Attributes file) {
+    boolean isOf(InodeId parent, Name child) {
+      return directory.equals(parent) && name.equals(child);
+    }
+  }
 
   EstaleRetries(FileSystem fileSystem) {
     this.fileSystem = fileSystem;
@@ -78,7 +91,10 @@ final class EstaleRetries {
   /** The error that the kernel gets for a request that was refused. */
   FsException explained(Request in, int opcode, FsException refusal) {
     if (refusal.errno() == Errno.ESTALE && opcode == Opcode.CREATE) {
-      begin(in.thread(), opcode);
+      Retry prepared = current(in.thread());
+      if (prepared == null || prepared.reserved == null) {
+        begin(in.thread(), opcode);
+      }
     }
     if (refusal.errno() != Errno.ENOENT || !isInodeGone(in, opcode)) {
       return refusal;
@@ -101,7 +117,7 @@ final class EstaleRetries {
     Retry retry = current(thread);
     if (retry != null && retry.opcode == opcode && !retry.done) {
       synchronized (this) {
-        put(thread, new Retry(opcode, retry.end, true, retry.found, retry.target));
+        put(thread, new Retry(opcode, retry.end, true, retry.found, retry.target, null));
       }
     }
   }
@@ -156,7 +172,7 @@ final class EstaleRetries {
   }
 
   private synchronized void begin(int thread, int opcode) {
-    put(thread, new Retry(opcode, System.nanoTime() + RETRY_NANOS, false, null, null));
+    put(thread, new Retry(opcode, System.nanoTime() + RETRY_NANOS, false, null, null, null));
   }
 
   @GuardedBy("this")
@@ -193,6 +209,53 @@ final class EstaleRetries {
         : lookupToUse(in.thread(), retry, in.node(), name);
   }
 
+  /** For a LOOKUP of a name that is absent: the file that was {@link #reserve}d, or null. */
+  @Nullable Attributes takeReserved(Request in) {
+    Retry retry = current(in.thread());
+    Reserved reserved = retry == null ? null : retry.reserved;
+    if (retry == null || reserved == null || !reserved.isOf(in.node(), in.name(Header.BYTES))) {
+      return null;
+    }
+    remember(in.thread(), retry, reserved.file, null, null);
+    return reserved.file;
+  }
+
+  /**
+   * Prepares the answer ESTALE to a CREATE whose name was only guessed to be absent. A file of that
+   * name is kept for the retry, which gets it even if the name is removed meanwhile. Otherwise the
+   * retry would send another CREATE, and could not be repeated if the name is made once more.
+   *
+   * @return false if the name does not exist
+   */
+  boolean reserve(Request in, Name name) {
+    Retry retry =
+        new Retry(Opcode.CREATE, System.nanoTime() + RETRY_NANOS, false, null, null, null);
+    try {
+      Attributes found = fileSystem.lookup(in.node(), name);
+      if (found.type() == FileType.FILE) {
+        fileSystem.keep(found.inode());
+        remember(in.thread(), retry, found, null, new Reserved(in.node(), name, found));
+      } else if (found.type() == FileType.DIRECTORY) {
+        fileSystem.forgotten(found.inode(), 1); // the kernel does not hear of this lookup
+      }
+      return true;
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  private synchronized void remember(
+      int thread,
+      Retry retry,
+      Attributes found,
+      byte @Nullable [] target,
+      @Nullable Reserved reserved) {
+    put(thread, new Retry(retry.opcode, retry.end, retry.done, found, target, reserved));
+  }
+
   private Attributes lookupToUse(int thread, Retry retry, InodeId directory, Name name) {
     while (true) {
       Attributes found = fileSystem.lookup(directory, name);
@@ -203,9 +266,9 @@ final class EstaleRetries {
         } else if (found.type() == FileType.SYMLINK) {
           target = fileSystem.readLink(found.inode());
         }
-        synchronized (this) {
-          put(thread, new Retry(retry.opcode, retry.end, retry.done, found, target));
-        }
+        Reserved reserved = retry.reserved;
+        boolean used = reserved != null && reserved.isOf(directory, name);
+        remember(thread, retry, found, target, used ? null : reserved);
         return found;
       } catch (FsException e) {
         // The inode is gone already. The name may have another inode now.

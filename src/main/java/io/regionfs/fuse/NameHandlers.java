@@ -61,7 +61,10 @@ final class NameHandlers {
     try {
       found = retries.lookup(in, name);
     } catch (FsException e) {
-      if (e.errno() != Errno.ENOENT || !absent(out, directory, name, mark)) {
+      Attributes reserved = e.errno() == Errno.ENOENT ? retries.takeReserved(in) : null;
+      if (reserved != null) {
+        entries.send(out, reserved);
+      } else if (e.errno() != Errno.ENOENT || !absent(out, directory, name, mark)) {
         throw e;
       }
       return;
@@ -73,7 +76,7 @@ final class NameHandlers {
    * 1 if the name is ".", 2 if it is "..", else 0. The kernel looks these up if it knows an inode
    * only from a file handle.
    */
-  private static int dots(Request in) {
+  static int dots(Request in) {
     byte[] name = in.length() <= Header.BYTES + 3 ? in.string(Header.BYTES) : NO_DOTS;
     return Arrays.equals(name, DOT) ? 1 : Arrays.equals(name, DOT_DOT) ? 2 : 0;
   }

@@ -12,16 +12,17 @@ import java.nio.charset.StandardCharsets;
  *
  * @param first the first argument; 0 if there is none
  * @param second the second argument; 0 if there is none
+ * @param third the third argument; 0 if there is none
  */
-record SystemCall(long number, long first, long second) {
+record SystemCall(long number, long first, long second, long third) {
   /** The thread is in no system call: it waits for memory that it has touched. */
-  static final SystemCall FAULT = new SystemCall(-1, 0, 0);
+  static final SystemCall FAULT = new SystemCall(-1, 0, 0, 0);
 
   /** The thread is running. */
-  static final SystemCall UNKNOWN = new SystemCall(-2, 0, 0);
+  static final SystemCall UNKNOWN = new SystemCall(-2, 0, 0, 0);
 
   /** The thread has ended, or this process may not examine it. */
-  static final SystemCall HIDDEN = new SystemCall(-3, 0, 0);
+  static final SystemCall HIDDEN = new SystemCall(-3, 0, 0, 0);
 
   static final long IO_URING_ENTER = 426;
 
@@ -30,38 +31,50 @@ record SystemCall(long number, long first, long second) {
   static final long SPLICE = Architecture.choose(275, 76);
   static final long COPY_FILE_RANGE = Architecture.choose(326, 285);
 
-  private static final int BYTES = 80;
+  private static final int BYTES = 192;
   private static final ThreadLocal<ByteBuffer> TEXT =
       ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(BYTES));
 
   /** The system call of a thread, or one of the constants above. */
   static SystemCall of(int thread) {
+    return parse(text(thread));
+  }
+
+  /** What the kernel says of the thread; empty if it is {@link #HIDDEN}. */
+  static String text(int thread) {
     if (thread == 0) {
-      return HIDDEN;
+      return "";
     }
     String path = "/proc/" + thread + "/syscall";
     int fd = LibC.INSTANCE.open(path, LibC.O_RDONLY | LibC.O_CLOEXEC, 0);
     if (fd < 0) {
-      return HIDDEN;
+      return "";
     }
-    ByteBuffer text = TEXT.get().clear();
+    ByteBuffer text = TEXT.get();
     long bytes = LibC.INSTANCE.read(fd, Memory.addressOf(text), BYTES);
     LibC.INSTANCE.close(fd);
-    return bytes <= 0
-        ? HIDDEN
-        : parse(StandardCharsets.US_ASCII.decode(text.limit((int) bytes)).toString());
+    byte[] read = new byte[(int) Math.max(0, bytes)];
+    text.get(0, read);
+    return new String(read, StandardCharsets.ISO_8859_1);
   }
 
   /** Parses a decimal number and arguments in hexadecimal, or a word. */
   static SystemCall parse(String text) {
+    if (text.isEmpty()) {
+      return HIDDEN;
+    }
     if (text.startsWith("-")) {
       return FAULT;
     }
-    String[] words = text.split(" ", 4);
+    String[] words = text.split(" ", 5);
     if (words.length < 4 || !Character.isDigit(text.charAt(0))) {
       return UNKNOWN;
     }
-    return new SystemCall(Long.parseLong(words[0]), argument(words[1]), argument(words[2]));
+    return new SystemCall(
+        Long.parseLong(words[0]),
+        argument(words[1]),
+        argument(words[2]),
+        words.length > 4 ? argument(words[3]) : 0);
   }
 
   private static long argument(String word) {

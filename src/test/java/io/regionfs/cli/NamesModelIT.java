@@ -73,6 +73,8 @@ class NamesModelIT extends SharedCluster {
         String other = anyPath();
         if (random.nextInt(5) == 0) {
           useAnOpenFile(model, host, one);
+        } else if (random.nextInt(20) == 0) {
+          makeFilesInTurn(model, hosts, one, step);
         } else {
           change(model, host, one, other, step);
         }
@@ -143,6 +145,33 @@ class NamesModelIT extends SharedCluster {
                 Files.delete(top.resolve(one));
                 return "";
               });
+    }
+  }
+
+  /**
+   * Both hosts make files beside a path until they guess that names are absent. Then at the path.
+   */
+  private void makeFilesInTurn(Path model, List<Path> hosts, String one, int step) {
+    int files = 8;
+    for (int i = 0; i < files + hosts.size(); i++) {
+      String path = i < files ? one + "-" + i : one;
+      same(
+          "append to " + path,
+          model,
+          hosts.get(i % hosts.size()),
+          top ->
+              Files.writeString(
+                      top.resolve(path),
+                      "text " + step,
+                      StandardOpenOption.CREATE,
+                      StandardOpenOption.APPEND)
+                  != null);
+    }
+    for (int i = 0; i < files; i++) {
+      String path = one + "-" + i;
+      Path host = hosts.get(random.nextInt(hosts.size()));
+      same("look at " + path, model, host, top -> look(top.resolve(path)));
+      same("remove " + path, model, host, top -> Files.deleteIfExists(top.resolve(path)));
     }
   }
 

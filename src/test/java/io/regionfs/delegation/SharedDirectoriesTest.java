@@ -2,15 +2,21 @@ package io.regionfs.delegation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.regionfs.delegation.DelegatingCluster.Node;
 import io.regionfs.meta.Metadata;
+import io.regionfs.meta.NewInode;
+import io.regionfs.model.AttributeChange;
+import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.RegionStat;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -67,7 +73,11 @@ class SharedDirectoriesTest {
       String key = key(directory, file);
       InodeId known = files.get(key);
       if (known == null) {
-        files.put(key, nodes.get(0).create(directory, file, FileType.FILE).inode());
+        files.put(
+            key,
+            random.nextBoolean()
+                ? write(directory, file)
+                : nodes.get(0).create(directory, file, FileType.FILE).inode());
         return;
       }
       String other = file();
@@ -79,6 +89,41 @@ class SharedDirectoriesTest {
         nodes.get(0).metadata.unlink(directory, Name.of(file));
       }
       files.remove(key);
+    }
+
+    /** Makes a file as a mount does, under partial leases, and sometimes changes it meanwhile. */
+    private InodeId write(InodeId directory, String file) {
+      Metadata own = nodes.get(0).metadata;
+      assertThat(own.permissions(directory).type()).isEqualTo(FileType.DIRECTORY);
+      InodeId made =
+          own.create(
+                  new NewInode(
+                      directory,
+                      Name.of(file),
+                      FileType.FILE,
+                      0644,
+                      0,
+                      7,
+                      8,
+                      ByteString.EMPTY,
+                      nodes.get(0).id(),
+                      true,
+                      true))
+              .inode();
+      if (random.nextInt(TURN / 4) == 0) {
+        AttributeChange change =
+            new AttributeChange(0600, null, null, null, null, null, Kill.NOTHING);
+        nodes
+            .get(1)
+            .metadata
+            .setAttributes(nodes.get(1).metadata.lookup(directory, Name.of(file)).inode(), change);
+        assertThat(own.attributes(made).mode()).as("mode of %s", file).isEqualTo(0600);
+      }
+      assertThat(own.attributes(made).atHome()).isTrue();
+      Instant now = Instant.now();
+      own.closeAll(List.of(new Metadata.Closing(made, new RegionStat(5, 4096, now, now), null)));
+      assertThat(own.attributes(made).size()).as("size of %s", file).isEqualTo(5);
+      return made;
     }
 
     /** Looks at one file, mostly from the node of this thread. */
