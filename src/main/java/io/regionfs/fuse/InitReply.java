@@ -49,6 +49,9 @@ final class InitReply {
   private static final long ABORT_ERROR = 1L << 21;
   private static final long MAX_PAGES = 1L << 22;
 
+  /** The kernel keeps link targets. They never change, and inode numbers are not used again. */
+  private static final long CACHE_SYMLINKS = 1L << 23;
+
   /** Requests say which privileges of a file to remove, see {@link FileSystem#killsPrivileges}. */
   private static final long HANDLE_KILLPRIV_V2 = 1L << 28;
 
@@ -81,6 +84,7 @@ final class InitReply {
           | POSIX_ACL
           | ABORT_ERROR
           | MAX_PAGES
+          | CACHE_SYMLINKS
           | SETXATTR_EXT
           | INIT_EXT
           | DIRECT_IO_ALLOW_MMAP;
