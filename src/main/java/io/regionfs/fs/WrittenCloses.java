@@ -22,7 +22,10 @@ import java.util.function.Predicate;
  */
 final class WrittenCloses {
   /** Short, because other hosts read without a cache meanwhile. */
-  private static final Duration DELAY = Duration.ofMillis(50);
+  private static final Duration DELAY = Duration.ofMillis(200);
+
+  /** So many closes are sent without further delay. */
+  private static final int BATCH = 32;
 
   /** Further closes wait for the service, so that the queue cannot grow while it is away. */
   private static final int MOST = 2_000;
@@ -50,16 +53,20 @@ final class WrittenCloses {
       return false;
     }
     boolean first;
+    boolean full;
     synchronized (this) {
       if (queue.size() >= MOST) {
         return false;
       }
-      queue.add(inode);
+      full = queue.add(inode) && queue.size() == BATCH;
       first = !scheduled;
       scheduled = true;
     }
     if (first) {
       closeQueue.after(DELAY.toNanos(), this::sendDue);
+    }
+    if (full) {
+      closeQueue.soon(this::send);
     }
     return true;
   }
@@ -68,6 +75,10 @@ final class WrittenCloses {
     synchronized (this) {
       scheduled = false;
     }
+    send();
+  }
+
+  private void send() {
     try {
       flush();
     } catch (FsException e) {
