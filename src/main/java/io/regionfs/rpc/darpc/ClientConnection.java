@@ -197,8 +197,8 @@ final class ClientConnection extends RpcEndpoint {
   }
 
   /**
-   * Waits for a free send buffer. There is always one, unless replies to calls that were given up
-   * are still to come.
+   * Waits for a free send buffer. There is none while many calls are in flight whose sends have not
+   * been reported as complete.
    */
   private void awaitSendBuffer(CallWait waiting) throws RpcException, InterruptedException {
     if (waiting.isOver()) {
@@ -311,8 +311,8 @@ final class ClientConnection extends RpcEndpoint {
   }
 
   @Override
-  public void dispatchSend(int ticket) throws IOException {
-    freeSend(ticket);
+  public void dispatchSend(int ticket) {
+    // Callers that wait for a buffer try again by themselves.
   }
 
   /**

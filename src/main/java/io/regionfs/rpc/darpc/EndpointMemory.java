@@ -1,10 +1,12 @@
 package io.regionfs.rpc.darpc;
 
 import com.ibm.darpc.DaRPCEndpoint;
+import com.ibm.disni.verbs.SVCPostSend;
 import com.ibm.disni.verbs.StatefulVerbCall;
 import io.regionfs.posix.Memory;
 import java.lang.reflect.Field;
 import java.nio.ByteBuffer;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +30,15 @@ final class EndpointMemory {
       set(field, endpoint, null);
       Memory.free(buffer);
     }
+  }
+
+  static ByteBuffer[] sendBuffers(DaRPCEndpoint<?, ?> endpoint) {
+    return (ByteBuffer[]) Objects.requireNonNull(get(field("sendBufs"), endpoint));
+  }
+
+  /** The prepared send of each of the {@link #sendBuffers}. */
+  static SVCPostSend[] sendCalls(DaRPCEndpoint<?, ?> endpoint) {
+    return (SVCPostSend[]) Objects.requireNonNull(get(field("sendCall"), endpoint));
   }
 
   private static void freeCalls(DaRPCEndpoint<?, ?> endpoint, String name) {

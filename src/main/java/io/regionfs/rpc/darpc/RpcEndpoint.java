@@ -38,6 +38,8 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
     ENDED
   }
 
+  private static final int SENT = IbvWC.IbvWcOpcode.IBV_WC_SEND.getOpcode();
+
   /** How long the peer may take to agree to a disconnect. */
   private static final long DISCONNECT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -62,7 +64,9 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
   private volatile boolean heard = true;
   private int silentTicks;
   private int receivedBytes;
-  private volatile boolean complete;
+
+  /** Null until the endpoint has its buffers. */
+  private volatile @Nullable SendRing sends;
 
   @GuardedBy("this")
   private boolean closed;
@@ -115,7 +119,15 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
    */
   @GuardedBy("posting")
   protected final boolean post(DaRPCMessage message, int ticket) throws IOException {
-    return sendMessage(message, ticket);
+    return sends().post(message, ticket);
+  }
+
+  private SendRing sends() throws IOException {
+    SendRing ring = sends;
+    if (ring == null) {
+      throw new IOException("the connection has no buffers");
+    }
+    return ring;
   }
 
   /**
@@ -211,6 +223,9 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
   protected final void completed(IbvWC completion) {
     receivedBytes = completion.getByte_len();
     try {
+      if (completion.getOpcode() == SENT) {
+        sends().completed(completion.getWr_id());
+      }
       dispatchCqEvent(completion);
     } catch (IOException | RuntimeException e) {
       lose("broken or malformed: " + e.getMessage());
@@ -243,7 +258,7 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
   @Override
   public synchronized void init() throws IOException {
     super.init();
-    complete = true;
+    sends = new SendRing(this);
   }
 
   /** {@code memory} is null if the connection ended before it had buffers. */
@@ -263,7 +278,7 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
       closed = true;
       hangUp();
       IbvQP queuePair = getIdPriv().getQp();
-      if (!complete && queuePair != null && queuePair.isOpen()) {
+      if (sends == null && queuePair != null && queuePair.isOpen()) {
         getIdPriv().destroyQP(); // DiSNI does not destroy it if its buffers could not be set up
       }
       super.close();

@@ -157,7 +157,6 @@ final class ServerConnection extends RpcEndpoint {
 
   @Override
   public void dispatchSend(int ticket) throws IOException {
-    freeSend(ticket);
     synchronized (posting) {
       if (!isLost()) {
         postAnswers();

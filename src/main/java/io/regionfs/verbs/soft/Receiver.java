@@ -39,6 +39,7 @@ final class Receiver {
   private boolean inFrame;
   private int type;
   private int flags;
+  private boolean silent;
   private int length;
   private int immediate;
 
@@ -236,6 +237,7 @@ final class Receiver {
   private void begin(long header) {
     type = Wire.type(header);
     flags = Wire.flags(header);
+    silent = type == Wire.SEND && Wire.operand(header) == Wire.SILENT;
     length = Wire.length(header);
     immediate = Wire.immediate(header);
     if (length < 0 || length > Wire.MAX_MESSAGE_BYTES || Wire.reserved(header) != 0) {
@@ -285,10 +287,10 @@ final class Receiver {
 
   private void finish() {
     switch (type) {
-      case Wire.SEND -> replies.received(length, immediate, flags, false);
+      case Wire.SEND -> replies.received(length, immediate, flags, false, silent);
       case Wire.WRITE -> {
         if ((flags & Wire.FLAG_IMMEDIATE) != 0) {
-          replies.received(length, immediate, flags, true);
+          replies.received(length, immediate, flags, true, false);
         } else {
           replies.acknowledge();
         }

@@ -37,7 +37,7 @@ final class ReplyPoster {
   void acknowledge() {
     transmit.lock();
     try {
-      transmitter.responses.acknowledge(transmitter.nextStamp());
+      transmitter.responses.acknowledge(transmitter.nextStamp(), false);
     } finally {
       transmit.unlock();
     }
@@ -47,14 +47,14 @@ final class ReplyPoster {
    * Completes the oldest receive, which a message has filled. The acknowledgement is queued before
    * the completion becomes visible.
    */
-  void received(int bytes, int immediate, int flags, boolean write) {
+  void received(int bytes, int immediate, int flags, boolean write, boolean silent) {
     transmit.lock();
     try {
       Receive receive = pair.isAlive() ? receives.remove() : null;
       if (receive == null) {
         return;
       }
-      transmitter.responses.acknowledge(transmitter.nextStamp());
+      transmitter.responses.acknowledge(transmitter.nextStamp(), silent);
       receive.immediate = immediate;
       receive.withImmediate = (flags & Wire.FLAG_IMMEDIATE) != 0;
       receive.solicited = (flags & Wire.FLAG_SOLICITED) != 0;

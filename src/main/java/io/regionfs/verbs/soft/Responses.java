@@ -20,6 +20,9 @@ final class Responses {
     /** Whether to send the pages, and not a copy. */
     boolean pages;
 
+    /** Of an acknowledgement: all its requests were {@link Wire#SILENT}. */
+    boolean silent;
+
     @Nullable SoftMemoryRegion region;
     long stamp;
   }
@@ -52,16 +55,28 @@ final class Responses {
     return tail - head < ring.length - 2;
   }
 
-  /** Acknowledges one more SEND or WRITE. */
-  void acknowledge(long stamp) {
+  /** Whether nothing is to be sent but an acknowledgement for which the peer does not wait. */
+  boolean mayWait() {
+    return tail - head == 1 && at(head).type == Wire.ACK && at(head).silent;
+  }
+
+  /**
+   * Acknowledges one more SEND or WRITE.
+   *
+   * @param silent see {@link Wire#SILENT}
+   */
+  void acknowledge(long stamp, boolean silent) {
     if (head != tail) {
       Response last = at(tail - 1);
       if (last.type == Wire.ACK) {
         last.count++;
+        last.silent &= silent;
         return;
       }
     }
-    add(Wire.ACK, stamp).count = 1;
+    Response first = add(Wire.ACK, stamp);
+    first.count = 1;
+    first.silent = silent;
   }
 
   Response add(int type, long stamp) {

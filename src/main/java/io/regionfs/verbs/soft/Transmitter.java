@@ -325,6 +325,9 @@ final class Transmitter {
   private boolean nextFrame(long header) {
     Response response = responses.oldest();
     Request request = pair.isConnected() ? nextRequest() : null;
+    if (request == null && responses.mayWait()) {
+      return false;
+    }
     if (response != null && (request == null || response.stamp < request.stamp)) {
       writeResponse(header, response);
       responses.removeOldest();
@@ -408,6 +411,7 @@ final class Transmitter {
       }
       default -> {
         Wire.type(header, request.isSend() ? Wire.SEND : Wire.WRITE);
+        Wire.operand(header, request.isSend() && !request.signalled ? Wire.SILENT : 0);
         begin(request.segments, request);
       }
     }

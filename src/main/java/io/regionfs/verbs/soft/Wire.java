@@ -55,6 +55,12 @@ final class Wire {
    */
   static final long LAST = 1;
 
+  /**
+   * The operand of an unsignalled SEND. Nobody waits for its ACK, so the ACK may wait for the next
+   * frame instead of waking the sender. Older peers do not look at the operand.
+   */
+  static final long SILENT = 1;
+
   static final int FLAG_IMMEDIATE = 1;
   static final int FLAG_SOLICITED = 2;
 
