@@ -27,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  * waits for a last close that is in progress. Reads and writes take no lock.
  */
 final class OpenInode {
+  private static final int PAGE_BYTES = 4096;
+
   private final InodeId id;
   private final Metadata metadata;
   private final ReentrantLock lock = new ReentrantLock();
@@ -333,6 +335,19 @@ final class OpenInode {
   /** Whether the region can be read without attaching it first. Needs no lock. */
   boolean isAttached() {
     return region.region() != null;
+  }
+
+  /**
+   * The size, if the attributes under a lease show that the file has no holes: it takes exactly the
+   * pages of its size. Otherwise 0. Needs no lock.
+   */
+  long sizeWithoutHoles() {
+    Attributes file = metadata.leasedAttributes(id);
+    if (file == null || file.atHome()) {
+      return 0;
+    }
+    long spare = file.allocatedBytes() - file.size();
+    return spare >= 0 && spare < PAGE_BYTES ? file.size() : 0;
   }
 
   /** Whether the file is passed through to the kernel. Needs no lock. */

@@ -304,6 +304,11 @@ final class RegionFile implements OpenFile {
 
   @Override
   public long seek(long offset, boolean hole) {
+    hold.inode().requireUsable();
+    long size = hold.inode().sizeWithoutHoles();
+    if (offset >= 0 && offset < size) {
+      return hole ? size : offset; // grep asks this of each file that is larger than its buffer
+    }
     Region region = offset < 0 ? null : regionIfWritten();
     if (region == null) {
       throw new FsException(Errno.ENXIO, "seek to " + offset + " beyond the end");

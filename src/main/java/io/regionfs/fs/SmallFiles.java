@@ -118,21 +118,16 @@ final class SmallFiles implements AutoCloseable {
 
   /** The attributes of a small file of another host, if this node has a lease on it. */
   private @Nullable Attributes small(InodeId id) {
-    try {
-      Attributes file = metadata.leasedNanos(id) > 0 ? metadata.attributes(id) : null;
-      return file != null
-              && file.type() == FileType.FILE
-              && !file.atHome()
-              && file.size() > 0
-              && file.size() <= MOST_FILE_BYTES
-              && !file.home().equals(self)
-              && !file.stripes().exist()
-          ? file
-          : null;
-    } catch (FsException e) {
-      LOG.debug("The lease on inode {} has just ended: {}", id, e.getMessage());
-      return null;
-    }
+    Attributes file = metadata.leasedAttributes(id);
+    boolean small =
+        file != null
+            && file.type() == FileType.FILE
+            && !file.atHome()
+            && file.size() > 0
+            && file.size() <= MOST_FILE_BYTES
+            && !file.home().equals(self)
+            && !file.stripes().exist();
+    return small ? file : null;
   }
 
   /** The slot of a file that a program begins to read. Its bytes may still be on their way. */

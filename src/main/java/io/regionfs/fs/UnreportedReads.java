@@ -14,7 +14,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -51,7 +50,7 @@ final class UnreportedReads {
 
   /** Notes a read, unless the cached attributes show that it does not move the access time. */
   void add(InodeId file, Instant time) {
-    Attributes known = leased(file);
+    Attributes known = metadata.leasedAttributes(file);
     boolean moves = known == null || known.atHome() || Relatime.moves(time, shown(known));
     if (moves && reads.size() < MOST) {
       Read read = new Read(file, time, known == null ? null : known.atime());
@@ -60,15 +59,6 @@ final class UnreportedReads {
           List.of(read),
           (earlier, only) -> List.of(earlier.get(0), new Read(file, time, null)));
       schedule();
-    }
-  }
-
-  private @Nullable Attributes leased(InodeId file) {
-    try {
-      return metadata.leasedNanos(file) > 0 ? metadata.attributes(file) : null;
-    } catch (FsException e) {
-      LOG.debug("The lease on inode {} has just ended: {}", file, e.getMessage());
-      return null;
     }
   }
 

@@ -3,6 +3,7 @@ package io.regionfs.meta;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Exporter;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
@@ -311,6 +312,15 @@ public interface Metadata extends AutoCloseable {
    * ForgetListener} is called with this inode.
    */
   long leasedNanos(InodeId inode);
+
+  /** The attributes of an inode on which this node has a lease; otherwise null. */
+  default @Nullable Attributes leasedAttributes(InodeId inode) {
+    try {
+      return leasedNanos(inode) > 0 ? attributes(inode) : null;
+    } catch (FsException leaseJustEnded) {
+      return null;
+    }
+  }
 
   /**
    * Sets the one listener. Call this before any other method. The listener may cache what {@link

@@ -225,6 +225,18 @@ class TreeReadingTest {
     assertThat(files).allMatch(file -> reader.files.content(file).equals("next"));
   }
 
+  @Test
+  void aFileWithoutHolesNeedsNoHomeToSaySo() {
+    InodeId file = filled(1, 5000).get(0);
+    list(reader);
+    try (OpenFile open = reader.files.open(file, Files.O_RDONLY)) {
+      assertThat(open.seek(10, true)).isEqualTo(5000);
+      assertThat(open.seek(10, false)).isEqualTo(10);
+      assertThat(nodes.regions.handles).hasValue(0);
+      assertThat(Files.refusal(() -> open.seek(5000, true))).contains(Errno.ENXIO);
+    }
+  }
+
   private void overwrite(InodeId file) {
     try (OpenFile open = home.files.open(file, Files.O_WRONLY)) {
       home.files.write(open, 0, "next");
