@@ -3,6 +3,7 @@ package io.regionfs.fs;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Descriptors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -16,10 +17,14 @@ final class PassthroughPolicy {
   /** The node keeps a quarter of its descriptors, and at least this many, for sockets and logs. */
   private static final long LEAST_KEPT_DESCRIPTORS = 256;
 
+  /** Descriptors are counted once for so many files, because that takes three system calls. */
+  private static final int FILES_PER_COUNT = 32;
+
   private static final long WARNING_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   private final NodeId self;
   private final boolean wanted;
+  private final AtomicInteger uncounted = new AtomicInteger();
   private volatile boolean usable;
   private volatile boolean wasFull;
   private volatile long fullAt;
@@ -71,8 +76,13 @@ final class PassthroughPolicy {
    * that the node serves itself needs none.
    */
   boolean hasDescriptor() {
+    if (uncounted.decrementAndGet() >= 0) {
+      return true;
+    }
     long limit = Descriptors.limit();
-    if (Descriptors.lowestFree() < limit - Math.max(LEAST_KEPT_DESCRIPTORS, limit / 4)) {
+    long spare = limit - Math.max(LEAST_KEPT_DESCRIPTORS, limit / 4) - Descriptors.lowestFree();
+    uncounted.set((int) Math.max(0, Math.min(FILES_PER_COUNT, spare) - 1));
+    if (spare > 0) {
       return true;
     }
     long now = System.nanoTime();

@@ -77,6 +77,10 @@ public interface LibC {
 
   int close(int fd);
 
+  int unlink(long path);
+
+  int fstatfs(int fd, long answer);
+
   /** For commands whose argument is a number. */
   int fcntl(int fd, int command, long argument);
 

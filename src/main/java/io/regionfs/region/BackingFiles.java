@@ -5,7 +5,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
-import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -244,10 +243,14 @@ final class BackingFiles {
 
   /** Removes the file if there is one. */
   void delete(InodeId inode) {
+    long path = Memory.allocate(pathBytes());
     try {
-      Files.deleteIfExists(path(inode));
-    } catch (IOException e) {
-      throw new FsException(Errno.EIO, "cannot remove the memory of region " + inode, e);
+      putPath(inode, path);
+      if (C.unlink(path) != 0 && LibC.errno() != Errno.ENOENT.code()) {
+        throw failure("unlink", inode);
+      }
+    } finally {
+      Memory.free(path);
     }
   }
 

@@ -33,7 +33,6 @@ final class PassthroughFile implements AutoCloseable {
   }
 
   private static final long SYS_PWRITEV2 = Architecture.choose(328, 287);
-  private static final long SYS_FSTATFS = Architecture.choose(138, 44);
   private static final long RWF_APPEND = 0x10;
 
   /**
@@ -163,7 +162,7 @@ final class PassthroughFile implements AutoCloseable {
    * Whether the tmpfs is nearly full. Unlike the budget, it knows what the kernel has allocated.
    */
   synchronized boolean isTmpfsFull() {
-    check("fstatfs", C.syscall(SYS_FSTATFS, fd, scratch, 0, 0, 0, 0));
+    check("fstatfs", C.fstatfs(fd, scratch));
     long all = Memory.getLong(scratch + ALL_BLOCKS);
     return all > 0 && !Regions.hasRoom(all, all - Memory.getLong(scratch + FREE_BLOCKS));
   }

@@ -30,6 +30,28 @@ final class FileCensus {
   /** As {@link FileLayout}, but cheap enough to be made for every change of a file. */
   record Layout(
       int home, List<Integer> copies, int replicas, List<Integer> stripes, boolean unreported) {
+    // The methods that a record has by itself are slow until the second compiler has seen them.
+
+    @Override
+    public boolean equals(@Nullable Object other) {
+      return other instanceof Layout layout
+          && home == layout.home
+          && replicas == layout.replicas
+          && unreported == layout.unreported
+          && same(copies, layout.copies)
+          && same(stripes, layout.stripes);
+    }
+
+    private static boolean same(List<Integer> one, List<Integer> other) {
+      return one.isEmpty() ? other.isEmpty() : one.equals(other);
+    }
+
+    @Override
+    public int hashCode() {
+      int hosts = copies.isEmpty() && stripes.isEmpty() ? 0 : Objects.hash(copies, stripes);
+      return 31 * (31 * home + hosts) + 2 * replicas + (unreported ? 1 : 0);
+    }
+
     FileLayout message() {
       return FileLayout.newBuilder()
           .setHome(home)

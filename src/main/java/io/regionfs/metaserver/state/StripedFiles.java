@@ -44,7 +44,9 @@ final class StripedFiles {
 
   /** The nodes with stripes, in their order; empty if the file is not striped. */
   static List<Integer> hosts(Inode inode) {
-    return layout(inode).stream().skip(1).map(Integer::valueOf).toList();
+    List<String> layout = layout(inode);
+    // Every change of a file asks, and an empty stream is not free.
+    return layout.isEmpty() ? List.of() : layout.stream().skip(1).map(Integer::valueOf).toList();
   }
 
   /**
