@@ -247,11 +247,16 @@ final class FileHandlers implements AutoCloseable {
         opened.cache.prefetch();
       }
       file.readPages(offset, length, out.staging(), out);
-    } else if (splices.begin(in, opened.pages)) {
-      file.readPages(offset, length, out.staging(), out);
-      splices.dropLater(() -> file.dropPages(offset, length));
     } else {
-      file.readPages(offset, length, out.staging(), out);
+      boolean spliced = splices.begin(in, opened.pages);
+      if (opened.cache == null) {
+        file.readPages(offset, length, out.staging(), out);
+      } else {
+        opened.cache.readPages(offset, length, out, in.thread());
+      }
+      if (spliced) {
+        splices.dropLater(() -> file.dropPages(offset, length));
+      }
     }
   }
 

@@ -48,6 +48,7 @@ public final class FuseMount implements AutoCloseable {
   private final TransportChoice transport;
   private final RequestLoop requestLoop;
   private final RequestService service;
+  private final AbortGuard guard = new AbortGuard();
   private @Nullable TransportReview review;
   private boolean closed;
 
@@ -127,6 +128,7 @@ public final class FuseMount implements AutoCloseable {
       requestLoop.start();
       mount.awaitFirstAnswer();
       service.mountedAt(mountPoint);
+      mount.guard.start(mount.device);
       ReadAhead.raise(mount.device);
       DirtyPages.raise(mount.device);
     } catch (IOException | RuntimeException e) {
@@ -292,6 +294,7 @@ public final class FuseMount implements AutoCloseable {
       // thread still uses it.
       LOG.warn("{} operations on {} do not end", requestLoop.busy(), mountPoint);
     }
+    guard.close();
     healBeneath();
   }
 

@@ -6,6 +6,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -55,6 +56,9 @@ final class CachedFile {
 
   /** The attributes that the kernel was told last. */
   private volatile @Nullable Attributes told;
+
+  /** Counts beginnings and ends of {@link Revalidation#shorten}, which takes no lock. */
+  final AtomicLong shortenings = new AtomicLong();
 
   @GuardedBy("this")
   private int misses;

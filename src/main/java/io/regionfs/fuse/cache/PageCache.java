@@ -2,6 +2,7 @@ package io.regionfs.fuse.cache;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -37,6 +38,9 @@ public final class PageCache {
   private static final int O_WRONLY = 1;
   private static final int O_TRUNC = 01000;
   private static final long NO_GENERATION = -1;
+
+  /** How often pages are read again because the file was truncated meanwhile. */
+  private static final int MOST_READS = 8;
 
   private final FileSystem fileSystem;
   private final PageInvalidator kernel;
@@ -210,6 +214,28 @@ public final class PageCache {
       revalidation.beforeRead(state, file, thread);
       unleased.willRead(state);
       return state.told();
+    }
+
+    /**
+     * Answers a READ of pages that are not current. If it ends before the size that the kernel
+     * knows, the size is corrected first.
+     */
+    public void readPages(long offset, int length, Reply out, int thread) {
+      for (int attempt = 1; !out.settled(); attempt++) {
+        long known = state.hasCachedReaders() && attempt < MOST_READS ? state.size() : 0;
+        file.readPages(
+            offset,
+            length,
+            out.staging(),
+            (address, count) -> {
+              if (count == length || offset + count >= known) {
+                out.accept(address, count);
+              }
+            });
+        if (!out.settled() && !revalidation.shorten(state, file, thread)) {
+          attempt = MOST_READS;
+        }
+      }
     }
 
     /** This host has changed bytes before this offset, or tried to. Does not wait. */

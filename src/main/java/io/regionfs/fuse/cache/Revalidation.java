@@ -6,10 +6,15 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.LibC;
+import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,6 +40,10 @@ final class Revalidation {
 
   /** The kernel also discards an answer while a write of this host extends the file. */
   private static final int ATTEMPTS = 20;
+
+  private static final long SHORTEN_NANOS = Duration.ofSeconds(1).toNanos();
+  private static final long PAUSE_NANOS = 50_000;
+  private static final int F_DUPFD_CLOEXEC = 1030;
 
   private final FileSystem fileSystem;
   private final PageInvalidator kernel;
@@ -101,27 +110,84 @@ final class Revalidation {
       CachedFile file, OpenFile reader, @Nullable Attributes latest, boolean read, int thread) {
     long generation = file.generation();
     boolean leased = fileSystem.leasedNanos(file.inode) > 0;
-    long known = file.size();
-    long size = !read && latest != null && latest.size() == known ? known : reader.stat().size();
+    boolean dropsAll = read || (leased && latest != null && file.hasCachedReaders());
     Attributes before = file.told();
     if (latest != null) {
       file.told(latest);
     }
-    boolean dropsAll = read || (leased && latest != null && file.hasCachedReaders());
-    if (dropsAll) {
-      kernel.drop(file.inode.value(), 0, Long.MAX_VALUE);
-    } else if (size > known && known != CachedFile.UNKNOWN_SIZE) {
-      kernel.drop(file.inode.value(), known, Long.MAX_VALUE);
-    }
     Attributes told = file.told();
-    if (told != null && (size < known || (before != null && !hasSameRights(before, told)))) {
-      impose(file, () -> told.with(reader.stat()), thread);
+    boolean otherRights = before != null && told != null && !hasSameRights(before, told);
+    long known;
+    long size;
+    long shortenings;
+    int attempt = 0;
+    do {
+      shortenings = file.shortenings.get();
+      known = file.size();
+      size = !read && latest != null && latest.size() == known ? known : reader.stat().size();
+      if (dropsAll) {
+        kernel.drop(file.inode.value(), 0, Long.MAX_VALUE);
+      } else if (size > known && known != CachedFile.UNKNOWN_SIZE) {
+        kernel.drop(file.inode.value(), known, Long.MAX_VALUE);
+      }
+    } while (file.shortenings.get() != shortenings && ++attempt < ATTEMPTS);
+    if (told != null && (size < known || otherRights)) {
+      withInode(file, thread, inode -> impose(file, inode, reader, told, new AtomicLong()));
+    } else {
+      file.mayKnowSize(size);
+      kernel.raiseSize(file.inode.value(), size);
     }
-    kernel.raiseSize(file.inode.value(), size);
-    file.resized(known, told == null ? Math.max(known, size) : size);
     if (dropsAll && leased) {
       file.confirm(generation);
     }
+  }
+
+  /**
+   * Gives the kernel the size of a file that was truncated after a read had asked for it. The
+   * kernel would fill the missing bytes with zeros, and return them.
+   *
+   * <p>This is for the handler of the READ. It must not wait for the file's lock, nor for the end
+   * of the GETATTR: the kernel sets the size first, and then waits for the pages that are being
+   * read.
+   *
+   * @return false if the size could not be corrected
+   */
+  boolean shorten(CachedFile file, OpenFile reader, int thread) {
+    Attributes told = file.told();
+    boolean[] done = {false};
+    if (told != null) {
+      file.shortenings.incrementAndGet();
+      withInode(file, thread, inode -> done[0] = awaitImposed(file, inode, reader, told));
+      file.shortenings.incrementAndGet();
+    }
+    return done[0];
+  }
+
+  private boolean awaitImposed(CachedFile file, int inode, OpenFile reader, Attributes told) {
+    int own = LibC.INSTANCE.fcntl(inode, F_DUPFD_CLOEXEC, 0);
+    if (own < 0) {
+      return false;
+    }
+    long known = file.size();
+    AtomicLong answered = new AtomicLong(-1);
+    Thread asking =
+        DaemonThreads.create(
+            () -> {
+              impose(file, own, reader, told, answered);
+              LibC.INSTANCE.close(own);
+            },
+            "fuse-shorten");
+    asking.start();
+    long deadline = System.nanoTime() + SHORTEN_NANOS;
+    while (asking.isAlive() && System.nanoTime() - deadline < 0) {
+      long size = answered.get();
+      if (size >= 0 && KernelInodes.known(inode).size() <= size) {
+        file.resized(known, size);
+        return true;
+      }
+      LockSupport.parkNanos(this, PAUSE_NANOS);
+    }
+    return !asking.isAlive();
   }
 
   private static boolean hasSameRights(Attributes a, Attributes b) {
@@ -129,10 +195,10 @@ final class Revalidation {
   }
 
   /**
-   * Asks for the attributes until the kernel has accepted an answer. If the inode cannot be
-   * reached, the kernel learns of the smaller size from the first READ that ends early.
+   * Runs the work with a descriptor of the kernel's inode. If the inode cannot be reached, the
+   * kernel learns of a smaller size from the first READ that ends early.
    */
-  private void impose(CachedFile file, Supplier<Attributes> answer, int thread) {
+  private void withInode(CachedFile file, int thread, IntConsumer work) {
     KernelInodes mounted = inodes.get();
     List<Integer> threads = new ArrayList<>(List.of(thread));
     threads.addAll(file.users());
@@ -141,24 +207,43 @@ final class Revalidation {
       LOG.debug("The kernel's inode {} cannot be reached", file.inode);
       return;
     }
+    try {
+      work.accept(descriptor);
+    } finally {
+      LibC.INSTANCE.close(descriptor);
+    }
+  }
+
+  /**
+   * Asks for the attributes until the kernel has accepted an answer.
+   *
+   * @param size gets the size in each answer
+   */
+  private void impose(
+      CachedFile file, int inode, OpenFile reader, Attributes told, AtomicLong size) {
+    long known = file.size();
     int self = LibC.INSTANCE.gettid();
     imposed.put(
         self,
         () -> {
-          Attributes now = answer.get();
+          Attributes now = told.with(reader.stat());
           file.mayKnowSize(now.size());
+          size.set(now.size());
           return now;
         });
     try {
       for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-        KernelInodes.Stat answered = KernelInodes.ask(descriptor);
-        if (answered.inode() == 0 || answered.equals(KernelInodes.known(descriptor))) {
+        KernelInodes.Stat answered = KernelInodes.ask(inode);
+        if (answered.inode() == 0) {
+          return;
+        }
+        if (answered.equals(KernelInodes.known(inode))) {
+          file.resized(known, answered.size());
           return;
         }
       }
     } finally {
       imposed.remove(self);
-      LibC.INSTANCE.close(descriptor);
     }
   }
 
