@@ -124,6 +124,12 @@ final class CacheLeases implements AutoCloseable {
   /** The commands in progress. A repeated command gets the reply of the first. */
   private final Map<Caller, Call> calls = new ConcurrentHashMap<>();
 
+  /**
+   * Nodes that have ended or started again, and may have lost bytes. Their files are recalled, so
+   * that all hosts give the same answer, whatever they had cached.
+   */
+  private final Set<Integer> endedHomes = ConcurrentHashMap.newKeySet();
+
   private record Caller(long client, long sequence) {}
 
   /** A command in progress. */
@@ -401,6 +407,7 @@ final class CacheLeases implements AutoCloseable {
     }
     if (operation.hasExpireNode()) {
       recalls.ended(operation.getExpireNode().getNode());
+      endedHomes.add(operation.getExpireNode().getNode());
     }
     if (call != null) {
       // A repeated command changes nothing, and its reply may be outdated.
@@ -446,6 +453,7 @@ final class CacheLeases implements AutoCloseable {
   /** The node has joined in this term, and dropped its whole cache before. */
   void joined(int node) {
     recalls.joined(node, now());
+    endedHomes.add(node);
   }
 
   /**
@@ -484,6 +492,16 @@ final class CacheLeases implements AutoCloseable {
    */
   void tick() {
     recalls.tick(now());
+    for (int home : List.copyOf(endedHomes)) {
+      endedHomes.remove(home);
+      replica
+          .<List<Long>>read(names -> leasedAt(names, home))
+          .forEach(file -> recalls.recallUnchanged(file, now()));
+    }
+  }
+
+  private List<Long> leasedAt(Namespace names, int home) {
+    return grants.inodes(inode -> names.hasBytesAt(inode, home));
   }
 
   /** Ends the term: pending replies fail with {@link NotLeading}. Does not wait. */

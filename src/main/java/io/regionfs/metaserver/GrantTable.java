@@ -2,8 +2,11 @@ package io.regionfs.metaserver;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntPredicate;
+import java.util.function.LongPredicate;
+import java.util.stream.LongStream;
 
 /**
  * The table of leases: pairs of an inode and a holder's number. It takes about 24 bytes a pair and
@@ -89,6 +92,17 @@ final class GrantTable {
     synchronized (part) {
       return part.some(number / PARTS);
     }
+  }
+
+  /** The leased inodes that match, each once. */
+  List<Long> inodes(LongPredicate wanted) {
+    LongStream.Builder found = LongStream.builder();
+    for (Part part : parts) {
+      synchronized (part) {
+        Arrays.stream(part.inodes).filter(inode -> inode != 0 && wanted.test(inode)).forEach(found);
+      }
+    }
+    return found.build().distinct().boxed().toList();
   }
 
   /** Removes all pairs of the holders that match. */

@@ -385,11 +385,18 @@ final class RecallTracker {
     for (int i = 0; i < EVICTED_AT_ONCE && grants.size() > grants.most() / 16 * 14; i++) {
       long inode = grants.some(evicted++);
       if (inode != 0) {
-        PendingChange hold = new PendingChange(List.of(inode));
-        recall(inode, hold, node -> false, now);
-        follow(hold, hold.inodes());
-        keep(hold);
+        recallUnchanged(inode, now);
       }
+    }
+  }
+
+  /** Recalls the leases on an inode that has not changed. Later changes wait for the answers. */
+  synchronized void recallUnchanged(long inode, long now) {
+    if (!closed) {
+      PendingChange hold = new PendingChange(List.of(inode));
+      recall(inode, hold, node -> false, now);
+      follow(hold, hold.inodes());
+      keep(hold);
     }
   }
 

@@ -110,7 +110,6 @@ final class Revalidation {
       CachedFile file, OpenFile reader, @Nullable Attributes latest, boolean read, int thread) {
     long generation = file.generation();
     boolean leased = fileSystem.leasedNanos(file.inode) > 0;
-    boolean dropsAll = read || (leased && latest != null && file.hasCachedReaders());
     Attributes before = file.told();
     if (latest != null) {
       file.told(latest);
@@ -125,7 +124,7 @@ final class Revalidation {
       shortenings = file.shortenings.get();
       known = file.size();
       size = !read && latest != null && latest.size() == known ? known : reader.stat().size();
-      if (dropsAll) {
+      if (read) {
         kernel.drop(file.inode.value(), 0, Long.MAX_VALUE);
       } else if (size > known && known != CachedFile.UNKNOWN_SIZE) {
         kernel.drop(file.inode.value(), known, Long.MAX_VALUE);
@@ -137,7 +136,7 @@ final class Revalidation {
       file.mayKnowSize(size);
       kernel.raiseSize(file.inode.value(), size);
     }
-    if (dropsAll && leased) {
+    if (read && leased) {
       file.confirm(generation);
     }
   }

@@ -4,11 +4,9 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.model.FsException;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -56,6 +54,9 @@ final class UnleasedFiles implements AutoCloseable {
       new ScheduledThreadPoolExecutor(1, DaemonThreads.named("fuse-unleased"));
   private final ExecutorService threads =
       Executors.newCachedThreadPool(DaemonThreads.numbered("fuse-unleased"));
+
+  /** The last drop that was awaited. While it lasts, no other one is. */
+  private volatile Future<?> late = CompletableFuture.completedFuture(null);
 
   private static final class Watch {
     /** The kernel may have a size or pages from a time without a lease. */
@@ -110,21 +111,29 @@ final class UnleasedFiles implements AutoCloseable {
    * Drops the pages of files before another host changes them. The wait is short, because the
    * kernel may be waiting for a home, and the recall has to be answered.
    */
-  void drop(Collection<CachedFile> files) {
-    long deadline = System.nanoTime() + DROP_NANOS;
-    List<CachedFile> all = new ArrayList<>(files);
-    Callable<Boolean> dropAll =
-        () -> {
-          all.forEach(file -> kernel.drop(file.inode.value(), 0, Long.MAX_VALUE));
-          return true;
-        };
+  void drop(List<CachedFile> files) {
     try {
-      Future<Boolean> dropped = threads.submit(dropAll);
-      dropped.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
+      Future<?> dropped = threads.submit(() -> files.forEach(this::drop));
+      if (late.isDone()) {
+        late = dropped;
+        dropped.get(DROP_NANOS, TimeUnit.NANOSECONDS);
+      }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (TimeoutException | RejectedExecutionException | ExecutionException e) {
-      LOG.debug("Pages of {} files are not dropped yet", all.size(), e);
+      LOG.debug("Pages of {} files are not dropped yet", files.size(), e);
+    }
+  }
+
+  private void drop(CachedFile file) {
+    Watch watch = watches.get(file);
+    try {
+      if (watch != null) {
+        watch.hasPages = true;
+        follow(file, watch);
+      }
+    } catch (FsException e) {
+      LOG.debug("The pages of inode {} stay: {}", file.inode, e.getMessage());
     }
   }
 
@@ -174,12 +183,15 @@ final class UnleasedFiles implements AutoCloseable {
         watch.unsettled = true;
         watch.hasPages |= file.revoke(); // it has expired
       }
-      if (!revalidation.isTrusted(file)) {
-        follow(file, watch);
-      }
-      if (!leased && System.nanoTime() - watch.askedAt > ASKING_NANOS) {
-        watch.askedAt = System.nanoTime();
-        var unused = fileSystem.attributes(file.inode);
+      try {
+        if (!revalidation.isTrusted(file)) {
+          follow(file, watch);
+        }
+      } finally {
+        if (!leased && System.nanoTime() - watch.askedAt > ASKING_NANOS) {
+          watch.askedAt = System.nanoTime();
+          var unused = fileSystem.attributes(file.inode);
+        }
       }
     } catch (FsException e) {
       LOG.debug("Inode {} cannot be looked at: {}", file.inode, e.getMessage());

@@ -343,6 +343,12 @@ public final class Namespace {
     return inode != null && !inode.isAtHome();
   }
 
+  /** Whether this node is the home of the file, or of some of its stripes. */
+  public boolean hasBytesAt(long id, int node) {
+    Inode inode = inodes.find(id);
+    return inode != null && (inode.home == node || StripedFiles.hosts(inode).contains(node));
+  }
+
   /** Whether this node has the file open for writing, and no other one. */
   public boolean isOnlyWriter(long id, int node) {
     Inode inode = inodes.find(id);

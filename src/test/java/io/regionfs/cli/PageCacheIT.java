@@ -1,0 +1,80 @@
+package io.regionfs.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The kernel of host 2 caches files of host 1. The programs are in {@code page_cache.py}. */
+@Timeout(value = 5, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class PageCacheIT extends SharedCluster {
+  private static final Path PROGRAM = Shell.TOP.resolve("src/test/resources/page_cache.py");
+
+  PageCacheIT() {
+    super(2, 1, "--metrics-listen", "127.0.0.1:9470");
+  }
+
+  private void run(String name) throws Exception {
+    Path there = cluster.mnt(1).resolve(name);
+    Path here = cluster.mnt(2).resolve(name);
+    cluster.exec(2, "python3", PROGRAM, name, there, here, cluster.pid(2)).succeeded();
+  }
+
+  @Order(1)
+  @Test
+  void anUnchangedFileIsReadAndMappedAgainWithoutAReadOrATransfer() throws Exception {
+    run("read_again");
+    assertThat(cluster.counter(2, "pageCache", "hits")).isPositive();
+    assertThat(cluster.shell.regionfs("status", cluster.mnt(2)).out())
+        .containsPattern("page cache: +[1-9]\\d* hits");
+  }
+
+  @Order(1)
+  @ParameterizedTest
+  @ValueSource(strings = {"overwritten", "extended", "truncated", "stopped", "sent_and_copied"})
+  void descriptorsFromBeforeARecallAreNeverStale(String program) throws Exception {
+    run(program);
+    assertThat(cluster.counter(2, "pageCache", "recalls")).isPositive();
+  }
+
+  @Order(1)
+  @ParameterizedTest
+  @ValueSource(strings = {"only_writer", "stores_after_writes", "read_at_random"})
+  void aDatabaseReadsFromTheCache(String program) throws Exception {
+    run(program);
+  }
+
+  @Order(2)
+  @Test
+  void aLostHomeIsNoticedAlthoughItsFileIsCached() throws Exception {
+    run("read_again");
+    Path file = cluster.mnt(2).resolve("read_again");
+    cluster.cluster("power-off", 1).succeeded();
+    cluster.cluster("start", 1).succeeded();
+    Shell.await("reads fail", () -> !isReadable(file));
+  }
+
+  private static boolean isReadable(Path file) {
+    try {
+      return Files.readAllBytes(file).length > 0;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  @Order(3)
+  @Test
+  void aNodeThatIsKilledWhileItDropsPagesEnds() throws Exception {
+    run("killed");
+  }
+}
