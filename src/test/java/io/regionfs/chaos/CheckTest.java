@@ -33,6 +33,55 @@ class CheckTest {
     return text + AppendCheck.sum(text) + "\n";
   }
 
+  private static List<String> cached(Call reader) {
+    return new CachedCheck()
+        .findings(
+            List.of(
+                call(1, 0, "replace 1-0 1 1,1", "DONE"),
+                call(1, 10, "write 1-0 1 1,2", "DONE"),
+                call(1, 20, "write 1-0 1 1,2,3", "DONE"),
+                call(1, 30, "write 1-0 1 1", "DONE"),
+                call(1, 40, "replace 1-0 5 5", "DONE"),
+                call(1, 50, "remove 1-0", "DONE"),
+                reader));
+  }
+
+  @Test
+  void aCachedFileShowsAStateFromTheTimeOfTheRead() {
+    assertThat(
+            List.of(
+                call(2, 12, "read 1-0 1 6", "DONE 1 6000 6000 1,1+2"),
+                call(2, 18, "read 1-0 1 6", "DONE 1 9000 6000 1,2"),
+                call(2, 26, "load 1-0 1 6", "DONE 1 9000 6000 1,2"),
+                call(2, 28, "read 1-0 1 6", "DONE 1 3000 4096 1,0+2"),
+                call(2, 42, "open 1-0", "DONE 1 3000 3000 1"),
+                call(2, 60, "read 1-0 1 6", "DONE 1 3000 3000 1"),
+                call(2, 60, "open 1-0", "DONE none")))
+        .allSatisfy(right -> assertThat(cached(right)).isEmpty());
+    assertThat(
+            List.of(
+                call(2, 16, "read 1-0 1 6", "DONE 1 6000 6000 1,1"),
+                call(2, 16, "load 1-0 1 6", "DONE 1 6000 6000 1,1+2"),
+                call(2, 18, "read 1-0 1 6", "DONE 1 9000 9000 1,2,0"),
+                call(2, 26, "read 1-0 1 6", "DONE 1 9000 3000 -1"),
+                call(2, 36, "read 1-0 1 6", "DONE 1 9000 3000 1"),
+                call(2, 36, "read 1-0 1 6", "DONE 1 3000 0 -"),
+                call(2, 36, "open 1-0", "DONE none"),
+                call(2, 46, "open 1-0", "DONE 1 3000 3000 1"),
+                call(2, 60, "open 1-0", "DONE 5 3000 3000 5"),
+                call(2, 60, "read 1-0 1 6", "UNKNOWN ESTALE")))
+        .allSatisfy(wrong -> assertThat(cached(wrong)).hasSize(1));
+  }
+
+  @Test
+  void onlyAnAbsenceWhileAFileWasOpenExcusesItsLoss() {
+    List<Call> lost = List.of(call(2, 60, "read 1-0 1 20", "UNKNOWN ESTALE"));
+    Check check = new CachedCheck();
+    assertThat(check.findings(new Absence(2, 30, 50).ofOpenFiles(lost))).isEmpty();
+    assertThat(check.findings(new Absence(2, 0, 10).ofOpenFiles(lost))).hasSize(1);
+    assertThat(check.findings(new Absence(3, 30, 50).ofOpenFiles(lost))).hasSize(1);
+  }
+
   @Test
   void acknowledgedRecordsAreThereOnce() {
     List<Call> calls =

@@ -64,7 +64,7 @@ final class Crew {
         "-n5",
         "python3",
         "-IS", // without the packages of the machine it starts several times as fast
-        commands.script("chaos.d/worker.py").toString(),
+        commands.script(job.work().script()).toString(),
         job.work().word(),
         cluster.mount(host).resolve(round).resolve(job.place().word()).toString(),
         Integer.toString(host),

@@ -39,6 +39,15 @@ record Fault(Kind kind, String target, Duration lasts) {
     }
   }
 
+  /** Whether a host with a mount may lose its lease. */
+  boolean silencesHost() {
+    return !isOfMetadata()
+        && switch (kind) {
+          case KILL, POWER_OFF, PAUSE, CUT, SLOW -> true;
+          default -> false;
+        };
+  }
+
   boolean isOfMetadata() {
     return target.isEmpty() || target.startsWith("meta");
   }

@@ -46,10 +46,20 @@ final class Injuries {
     while (well && (System.nanoTime() - end < 0 || (whole && plan.isOpening()))) {
       Thread.sleep(plan.pause().toMillis());
       List<Fault> faults = plan.next();
-      well =
-          faults.get(0).kind() == Fault.Kind.POWER_OFF
-              ? losePower(faults.get(0))
-              : isWell(inflict(faults), Crew.ANSWER);
+      long begin = System.nanoTime();
+      try {
+        well =
+            faults.get(0).kind() == Fault.Kind.POWER_OFF
+                ? losePower(faults.get(0))
+                : isWell(inflict(faults), Crew.ANSWER);
+      } finally {
+        faults.stream()
+            .filter(Fault::silencesHost)
+            .forEach(
+                fault ->
+                    round.add(
+                        new Absence(Integer.parseInt(fault.target()), begin, System.nanoTime())));
+      }
     }
   }
 

@@ -17,8 +17,8 @@ enum Place {
   /** Changes of a striped file's size are not atomic, so its programs make none. */
   List<Work> works() {
     return switch (this) {
-      case COPIED -> List.copyOf(EnumSet.range(Work.APPEND, Work.UNHELD));
-      case PLAIN -> List.copyOf(EnumSet.range(Work.APPEND, Work.ATOMIC));
+      case COPIED -> List.copyOf(EnumSet.complementOf(EnumSet.of(Work.ATOMIC, Work.FILL)));
+      case PLAIN -> List.copyOf(EnumSet.range(Work.APPEND, Work.CACHED));
       case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL);
       case STRIPED -> List.of(Work.BLOCKS);
     };

@@ -37,6 +37,7 @@ final class Round {
   private final Report report;
   private final Crew crew;
   private final List<PowerLoss> losses = new ArrayList<>();
+  private final List<Absence> absences = new ArrayList<>();
 
   /** Claimed files without copies whose home has lost power. */
   private final Set<String> lostClaims = new HashSet<>();
@@ -70,11 +71,25 @@ final class Round {
     }
   }
 
+  void add(Absence absence) {
+    absences.add(absence);
+  }
+
+  private List<Call> calls(Job job) {
+    List<Call> calls = crew.calls(job);
+    if (job.work() == Work.CACHED) {
+      for (Absence absence : absences) {
+        calls = absence.ofOpenFiles(calls);
+      }
+    }
+    return calls;
+  }
+
   /** Ends the programs and checks what they have left. */
   void end() throws IOException, InterruptedException {
     endPrograms(Job.ALL, Crew.ANSWER);
     for (Job job : Job.ALL) {
-      List<Call> calls = crew.calls(job);
+      List<Call> calls = calls(job);
       if (job.work() == Work.NAMES || job.work() == Work.REGISTERS) {
         for (PowerLoss loss : losses) {
           calls = loss.ofNames(calls);
@@ -87,7 +102,7 @@ final class Round {
   /** For a run that is given up: checks what the ledgers show without the cluster. */
   void checkLedgers() {
     for (Job job : Job.ALL) {
-      List<Call> calls = crew.calls(job);
+      List<Call> calls = calls(job);
       if (job.work() != Work.FILL) { // a loss of power may just have freed its quota
         report.checked(job, calls, job.work().check().findings(calls));
       }

@@ -14,6 +14,7 @@ enum Work {
   MAPPED("counts in a mapping under a lock"),
   UNHELD("words stored in a mapping without a descriptor, and read"),
   ATOMIC("atomic additions to a region"),
+  CACHED("reads and changes of files that hosts cache"),
   FILL("files made and removed at the limit of a quota");
 
   /** Bytes from one block to the next. So the 32 blocks lie in eight stripes. */
@@ -38,13 +39,19 @@ enum Work {
       case NAMES -> new NameCheck();
       case REGISTERS -> new RegisterCheck();
       case COUNTER, MAPPED, ATOMIC -> new CounterCheck();
+      case CACHED -> new CachedCheck();
       case FILL -> new QuotaCheck();
     };
   }
 
   /** Whether its programs use a directory and not a file. */
   boolean usesDirectory() {
-    return this == NAMES || this == REGISTERS || this == FILL;
+    return this == NAMES || this == REGISTERS || this == CACHED || this == FILL;
+  }
+
+  /** The program that does it through a mount. */
+  String script() {
+    return this == CACHED ? "chaos.d/cached.py" : "chaos.d/worker.py";
   }
 
   /** Whether programs do it through mounts. */
@@ -60,7 +67,7 @@ enum Work {
   /** Prints what {@link #check} compares with what the programs were told. */
   List<String> command(Path path) {
     return switch (this) {
-      case NAMES -> List.of("ls", path.toString());
+      case NAMES, CACHED -> List.of("ls", path.toString());
       case REGISTERS ->
           List.of("sh", "-c", "find \"$0\" -type l -printf '%P %l\\n' | sort", path.toString());
       case FILL ->
