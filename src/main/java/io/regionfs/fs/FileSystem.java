@@ -31,6 +31,11 @@ public interface FileSystem {
   /** The attributes of a name. The caller handles {@code "."} and {@code ".."}. */
   Attributes lookup(InodeId parent, Name name);
 
+  /** As {@link #lookup}, but it asks no home, and the kernel does not hear of it. */
+  default InodeId inodeOf(InodeId parent, Name name) {
+    return lookup(parent, name).inode();
+  }
+
   Attributes attributes(InodeId inode);
 
   /**

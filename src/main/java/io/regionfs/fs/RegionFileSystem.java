@@ -107,6 +107,12 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @Override
+  public InodeId inodeOf(InodeId parent, Name name) {
+    InodeId cached = metadata.cachedChild(parent, name);
+    return cached != null ? cached : metadata.lookup(parent, name).inode();
+  }
+
+  @Override
   public Attributes attributes(InodeId inode) {
     return directories.orRemoved(inode, () -> attributes.merged(metadata.attributes(inode)));
   }

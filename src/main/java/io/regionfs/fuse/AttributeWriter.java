@@ -25,10 +25,17 @@ final class AttributeWriter {
    */
   static void entry(Reply out, Attributes attributes, long nameNanos, long attributesNanos) {
     out.clear(Entry.END);
-    out.int64(Entry.NODE, attributes.inode().value());
-    valid(out, Entry.ENTRY_VALID, Entry.ENTRY_VALID_NANOS, nameNanos);
-    valid(out, Entry.ATTR_VALID, Entry.ATTR_VALID_NANOS, attributesNanos);
-    put(out, Entry.ATTR, attributes);
+    listedEntry(out, Entry.NODE, attributes, nameNanos, attributesNanos);
+  }
+
+  /** As {@link #entry}, at a place in the reply that is cleared already. */
+  static void listedEntry(
+      Reply out, int at, Attributes attributes, long nameNanos, long attributesNanos) {
+    int shift = at - Entry.NODE;
+    out.int64(at, attributes.inode().value());
+    valid(out, shift + Entry.ENTRY_VALID, shift + Entry.ENTRY_VALID_NANOS, nameNanos);
+    valid(out, shift + Entry.ATTR_VALID, shift + Entry.ATTR_VALID_NANOS, attributesNanos);
+    put(out, shift + Entry.ATTR, attributes);
   }
 
   /** Sends the answer that there is no such name, which the kernel may keep. */

@@ -2,23 +2,30 @@ package io.regionfs.fuse;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenDirectory;
+import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout;
 import io.regionfs.fuse.protocol.ReplyLayout.Dirent;
+import io.regionfs.fuse.protocol.ReplyLayout.Entry;
 import io.regionfs.fuse.protocol.ReplyLayout.Open;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fuse.protocol.RequestLayout.Read;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import org.jspecify.annotations.Nullable;
 
 /** Handles requests about open directories. {@link #close} closes those that are still open. */
 final class DirectoryHandlers implements AutoCloseable {
   private final FileSystem fileSystem;
+  private final KernelCaches caches;
+  private final ListingThreads threads;
   private final HandleTable<OpenDirectory> directories = new HandleTable<>();
 
-  DirectoryHandlers(FileSystem fileSystem) {
+  DirectoryHandlers(FileSystem fileSystem, KernelCaches caches, ListingThreads threads) {
     this.fileSystem = fileSystem;
+    this.caches = caches;
+    this.threads = threads;
   }
 
   void opendir(Request in, Reply out) {
@@ -32,11 +39,27 @@ final class DirectoryHandlers implements AutoCloseable {
   }
 
   void readdir(Request in, Reply out) {
+    out.send(list(in, out, 0, null));
+  }
+
+  /** Each name has room for the answer to its LOOKUP. The kernel ignores one that is all zeros. */
+  void readdirplus(Request in, Reply out, boolean mayAnswer) {
+    int room = Entry.END - Entry.NODE;
+    if (mayAnswer && threads.lists(in.thread())) {
+      ListedEntries listed = new ListedEntries(fileSystem, caches, in.node());
+      listed.send(out, list(in, out, room, listed));
+    } else {
+      out.send(list(in, out, room, null));
+    }
+  }
+
+  /** Returns the end of the reply. */
+  private int list(Request in, Reply out, int room, @Nullable ListedEntries listed) {
     OpenDirectory directory = directories.get(in.int64(Handle.HANDLE));
     int size = in.int32(Read.SIZE);
-    Entries entries = new Entries(out, size < 0 ? Integer.MAX_VALUE : size);
+    Entries entries = new Entries(out, size < 0 ? Integer.MAX_VALUE : size, room, listed);
     directory.list(in.int64(Read.OFFSET), entries);
-    out.send(entries.end);
+    return entries.end;
   }
 
   void releasedir(Request in, Reply out) {
@@ -54,9 +77,16 @@ final class DirectoryHandlers implements AutoCloseable {
   private static final class Entries implements OpenDirectory.Receiver {
     private final Reply out;
     private final int limit;
+    private final int room;
+    private final @Nullable ListedEntries listed;
     private int end = ReplyLayout.Header.BYTES;
 
-    Entries(Reply out, int size) {
+    /**
+     * @param room bytes before each entry
+     */
+    Entries(Reply out, int size, int room, @Nullable ListedEntries listed) {
+      this.room = room;
+      this.listed = listed;
       this.out = out;
       this.limit = Math.min(size, Reply.CAPACITY - ReplyLayout.Header.BYTES) + end;
     }
@@ -64,8 +94,14 @@ final class DirectoryHandlers implements AutoCloseable {
     @Override
     public boolean entry(byte[] name, InodeId inode, FileType type, long cookie) {
       int bytes = (Dirent.NAME + name.length + 7) & ~7;
-      if (bytes > limit - end) {
+      if (room + bytes > limit - end) {
         return false;
+      }
+      if (listed != null) {
+        listed.add(end, name, inode, type);
+      }
+      for (int dirent = end + room; end < dirent; end += Long.BYTES) {
+        out.int64(end, 0);
       }
       out.int64(end + bytes - 8, 0); // the padding
       out.int64(end + Dirent.INODE, inode.value());

@@ -54,12 +54,13 @@ final class Dispatcher implements AutoCloseable {
     this.retries = new EstaleRetries(fileSystem);
     this.walks = new PathWalks(caches, retries);
     EntryReplies entries = new EntryReplies(fileSystem, caches);
-    this.names = new NameHandlers(fileSystem, caches, entries, retries);
+    ListingThreads listers = new ListingThreads(caches::now);
+    this.names = new NameHandlers(fileSystem, caches, entries, retries, listers);
     this.creates = new SharedCreates(fileSystem, entries, retries);
     FailedWrites failedWrites = new FailedWrites();
     this.inodes = new InodeHandlers(fileSystem, caches, retries, failedWrites);
     this.files = new FileHandlers(fileSystem, caches, entries, passThrough, failedWrites);
-    this.directories = new DirectoryHandlers(fileSystem);
+    this.directories = new DirectoryHandlers(fileSystem, caches, listers);
     this.xattrs = new XattrHandlers(fileSystem, caches);
     this.locks = new LockHandlers(files, interrupts);
     this.interrupts = interrupts;
@@ -174,6 +175,8 @@ final class Dispatcher implements AutoCloseable {
       case Opcode.SETLKW -> locks.setlkw(in, out);
       case Opcode.OPENDIR -> directories.opendir(in, out);
       case Opcode.READDIR -> directories.readdir(in, out);
+      // With root_squash, each LOOKUP has to be checked.
+      case Opcode.READDIRPLUS -> directories.readdirplus(in, out, rootSquash == null);
       case Opcode.RELEASEDIR -> directories.releasedir(in, out);
       case Opcode.FSYNCDIR -> directories.fsyncdir(in, out);
       case Opcode.SETXATTR -> xattrs.setxattr(in, out);

@@ -26,6 +26,9 @@ final class InitReply {
    */
   private static final int RINGS_IN_ORDER = 44;
 
+  /** The protocol of Linux 6.16. Earlier kernels may cache no names. */
+  private static final int CACHES_NAMES = 44;
+
   private static final long ASYNC_READ = 1L;
   private static final long ATOMIC_O_TRUNC = 1L << 3;
 
@@ -39,6 +42,9 @@ final class InitReply {
 
   /** A read through the page cache first asks for expired attributes: {@link PageCache}. */
   private static final long AUTO_INVAL_DATA = 1L << 12;
+
+  /** Listings may bring attributes ({@link ListedEntries}); the kernel chooses which ones. */
+  private static final long READDIRPLUS = 1L << 13 | 1L << 14;
 
   private static final long ASYNC_DIO = 1L << 15;
   private static final long PARALLEL_DIROPS = 1L << 18;
@@ -70,8 +76,8 @@ final class InitReply {
   private static final long LOCKS = 1L << 1 | 1L << 10;
 
   /**
-   * The features that are always wanted. A write-back cache and read-ahead of directories are not
-   * among them, because other hosts change what these cache.
+   * The features that are always wanted. A write-back cache is not among them, because other hosts
+   * change what it caches.
    */
   private static final long WANTED =
       ASYNC_READ
@@ -79,6 +85,7 @@ final class InitReply {
           | EXPORT_SUPPORT
           | BIG_WRITES
           | DONT_MASK
+          | READDIRPLUS
           | ASYNC_DIO
           | PARALLEL_DIROPS
           | POSIX_ACL
@@ -139,7 +146,7 @@ final class InitReply {
     if ((offered & needed) != needed || (needed != 0 && minor < RINGS_IN_ORDER)) {
       return false;
     }
-    long flags = offered & wanted;
+    long flags = offered & wanted & (minor < CACHES_NAMES ? ~READDIRPLUS : ~0L);
     out.clear(Init.END);
     out.int32(Init.MAJOR, MAJOR);
     out.int32(Init.MINOR, Math.min(NEWEST_MINOR, minor));

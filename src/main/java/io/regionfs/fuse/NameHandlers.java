@@ -38,13 +38,19 @@ final class NameHandlers {
   private final KernelCaches caches;
   private final EntryReplies entries;
   private final EstaleRetries retries;
+  private final ListingThreads listers;
 
   NameHandlers(
-      FileSystem fileSystem, KernelCaches caches, EntryReplies entries, EstaleRetries retries) {
+      FileSystem fileSystem,
+      KernelCaches caches,
+      EntryReplies entries,
+      EstaleRetries retries,
+      ListingThreads listers) {
     this.fileSystem = fileSystem;
     this.caches = caches;
     this.entries = entries;
     this.retries = retries;
+    this.listers = listers;
   }
 
   /** The kernel may cache the answer, also that there is no such name. */
@@ -68,6 +74,9 @@ final class NameHandlers {
         throw e;
       }
       return;
+    }
+    if (found.type() != FileType.DIRECTORY) {
+      listers.lookedUpFile(in.thread());
     }
     entries.send(out, directory, name, mark, found, () -> out.send(Entry.END));
   }

@@ -69,6 +69,7 @@ final class PathWalks {
               in.node(), () -> caches.whileLocked(in.inode(Rename.NEW_PARENT), handler));
       case Opcode.LOOKUP,
           Opcode.READDIR,
+          Opcode.READDIRPLUS,
           Opcode.FSYNCDIR,
           Opcode.CREATE,
           Opcode.MKNOD,

@@ -87,6 +87,23 @@ class KernelCachesIT {
   }
 
   @Test
+  void listingsBringTheFilesOfAProgramThatLooksThemUp() {
+    MountShell here = new MountShell(a);
+    MountShell there = new MountShell(b);
+    here.sh("for d in $(seq 10); do mkdir $d; (cd $d; touch $(seq 20)); done");
+    there.sh("find .");
+    assertThat(hostB.asked()).as("names and attributes for find").isLessThan(100);
+    int before = hostB.lookups();
+    assertThat(there.sh("ls -lR | grep -c '^-.* 0 '")).isEqualTo("200");
+    assertThat(hostB.lookups() - before).as("those of the first directory").isEqualTo(20);
+
+    here.sh("rm 9/1; mv 9/2 9/3; echo more > 8/1; chmod 600 7/1");
+    assertThat(there.sh("! test -e 9/1 && ! test -e 9/2 && stat -c %i 9/3"))
+        .isEqualTo(here.sh("stat -c %i 9/3"));
+    assertThat(there.sh("stat -c %s 8/1; stat -c %a 7/1")).isEqualTo("5\n600");
+  }
+
+  @Test
   void everyKindOfChangeIsSeenAtOnce() throws IOException {
     MountShell there = new MountShell(b);
     MountShell here = new MountShell(a);

@@ -29,7 +29,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LeasedHost implements InvocationHandler {
   private static final Set<String> QUERIES =
-      Set.of("lookup", "attributes", "readLink", "xattr", "xattrNames", "openDirectory", "statFs");
+      Set.of(
+          "lookup",
+          "inodeOf",
+          "attributes",
+          "readLink",
+          "xattr",
+          "xattrNames",
+          "openDirectory",
+          "statFs");
 
   /** What all hosts share; its monitor is held by every query and change. */
   public static final class Shared {
@@ -76,6 +84,11 @@ public final class LeasedHost implements InvocationHandler {
   /** How often names and attributes were asked for. */
   int asked() {
     return count("lookup").get() + count("attributes").get();
+  }
+
+  /** How often a name was asked for by a LOOKUP. */
+  int lookups() {
+    return count("lookup").get();
   }
 
   private AtomicInteger count(String call) {

@@ -64,7 +64,7 @@ public final class MountActivity {
       return;
     }
     int opcode = in.opcode();
-    requests.served(opcode, nanos);
+    requests.served(opcode == Opcode.READDIRPLUS ? Opcode.READDIR : opcode, nanos);
     if (!out.succeeded()) {
       return; // from here on, the request is known to be complete
     }

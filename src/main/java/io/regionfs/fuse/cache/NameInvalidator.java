@@ -4,9 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.KernelNames.Entry;
 import io.regionfs.fuse.cache.KernelNames.Suspect;
-import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.threads.DaemonThreads;
@@ -56,6 +54,11 @@ final class NameInvalidator implements AutoCloseable {
 
   /** A notice that takes longer is taken to wait for a program that waits in {@link #check}. */
   private static final long BLOCKED = Duration.ofMillis(20).toNanos();
+
+  /**
+   * Stands for the inode of a name that gives an error. That must not fail walks to other names.
+   */
+  private static final long UNKNOWN = -1;
 
   private static final long RETRY = TimeUnit.MICROSECONDS.toNanos(100);
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
@@ -174,11 +177,14 @@ final class NameInvalidator implements AutoCloseable {
     for (int i = 0; i < suspects.size() && !wrong && System.nanoTime() - began < BLOCKED; i++) {
       Suspect suspect = suspects.get(i);
       if (names.isCached(directory.value(), suspect.entry(), clock.getAsLong())) {
-        wrong = current(directory, suspect) != suspect.inode();
-        if (wrong) {
-          names.markWrong(suspect.entry());
-        } else {
+        long current = current(directory, suspect);
+        if (current == suspect.inode()) {
           right.add(suspect.entry());
+        } else if (current == UNKNOWN) {
+          LockSupport.parkNanos(this, STEP); // the name settles, and is expired then
+        } else {
+          names.markWrong(suspect.entry());
+          wrong = true;
         }
       }
     }
@@ -194,16 +200,12 @@ final class NameInvalidator implements AutoCloseable {
 
   private long current(InodeId directory, Suspect suspect) {
     try {
-      Attributes found = fileSystem.lookup(directory, suspect.entry().name);
-      if (found.type() == FileType.DIRECTORY) {
-        fileSystem.forgotten(found.inode(), 1); // the kernel does not hear of this lookup
-      }
-      return found.inode().value();
+      return fileSystem.inodeOf(directory, suspect.entry().name).value();
     } catch (FsException e) {
-      if (e.errno() != Errno.ENOENT) {
+      if (e.errno() == Errno.EINTR || e.errno() == Errno.ETIMEDOUT) {
         throw e;
       }
-      return KernelNames.ABSENT;
+      return e.errno() == Errno.ENOENT ? KernelNames.ABSENT : UNKNOWN;
     }
   }
 

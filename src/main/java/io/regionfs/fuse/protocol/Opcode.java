@@ -41,6 +41,7 @@ public final class Opcode {
   public static final int IOCTL = 39;
   public static final int BATCH_FORGET = 42;
   public static final int FALLOCATE = 43;
+  public static final int READDIRPLUS = 44;
   public static final int RENAME2 = 45;
   public static final int LSEEK = 46;
   public static final int COPY_FILE_RANGE = 47;
