@@ -49,6 +49,7 @@ final class TransportBenchmark {
                     switch (method.getName()) {
                       case "newBuffer" -> buffers.newBuffer((int) Objects.requireNonNull(args)[0]);
                       case "attributes" -> buffers.attributes(InodeId.ROOT);
+                      case "sharedDirectories" -> null;
                       default -> nothing(method);
                     });
   }
