@@ -147,8 +147,8 @@ final class OpenInode {
     }
   }
 
-  /** Removes a local open. The caller then calls {@link #settle}. */
-  void leave(boolean write) {
+  /** Removes a local open, and returns whether it was the last. {@link #settle} has to follow. */
+  boolean leave(boolean write) {
     lock.lock();
     try {
       if (opens > 0) {
@@ -157,6 +157,7 @@ final class OpenInode {
         pages.writable(writes > 0);
       }
       endIfLast();
+      return opens == 0;
     } finally {
       lock.unlock();
     }

@@ -373,8 +373,7 @@ final class OpenInodes implements AutoCloseable {
   }
 
   private void release(OpenInode inode, boolean write) {
-    inode.leave(write);
-    if (closed || !writtenCloses.add(inode)) {
+    if (!inode.leave(write) || closed || !writtenCloses.add(inode)) {
       closeQueue.settle(inode);
     }
   }
