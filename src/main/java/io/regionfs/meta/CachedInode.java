@@ -32,6 +32,9 @@ final class CachedInode {
   /** Listing so many entries takes about as long as a call. */
   private static final int ENTRIES_PER_CALL = 32;
 
+  /** A larger directory would be listed again and again, and evict everything else. */
+  private static final int MOST_LISTED_AHEAD = 20_000;
+
   private volatile @Nullable Attributes attributes;
   private volatile @Nullable ByteString linkTarget;
   private volatile @Nullable List<ByteString> xattrNames;
@@ -206,7 +209,9 @@ final class CachedInode {
    */
   boolean isWorthListing() {
     ConcurrentHashMap<Name, InodeId> known = names;
-    return known != null && misses >= Math.max(LEAST_MISSES, known.size() / ENTRIES_PER_CALL);
+    return known != null
+        && known.size() < MOST_LISTED_AHEAD
+        && misses >= Math.max(LEAST_MISSES, known.size() / ENTRIES_PER_CALL);
   }
 
   /** Whether the pages cover the listing from the start to the end, without a gap. */

@@ -25,7 +25,10 @@ final class LeasingNodes implements AutoCloseable {
   final AtomicInteger queries = new AtomicInteger();
   final Node home;
   final Node reader;
+
+  /** Polls the files of which its kernel has pages. */
   final Node third;
+
   private final LocalTransport transport = new LocalTransport();
   private final Replica replica = new Replica();
   private final MetadataService service;
@@ -45,9 +48,9 @@ final class LeasingNodes implements AutoCloseable {
               }
               service.handle(request, responder);
             });
-    home = new Node(1);
-    reader = new Node(2);
-    third = new Node(3);
+    home = new Node(1, Coherence.OPEN);
+    reader = new Node(2, Coherence.OPEN);
+    third = new Node(3, Coherence.NOTIFY);
   }
 
   long commits() {
@@ -63,12 +66,17 @@ final class LeasingNodes implements AutoCloseable {
     private final RecallHandler recalls = new RecallHandler(metadata);
     private final Membership membership;
 
-    private Node(int number) throws IOException {
+    private Node(int number, Coherence coherence) throws IOException {
       RpcServer answers = transport.serve(TestService.loopback(0), recalls);
       membership =
           Membership.join(
               metadata, TestService.identity(number, answers.address(), TestService.loopback(1)));
-      fs = new RegionFileSystem(metadata, regions, membership.node(), new FsOptions("fake", true));
+      fs =
+          new RegionFileSystem(
+              metadata,
+              regions,
+              membership.node(),
+              new FsOptions("fake", true, coherence, Lifetime.FILE, true));
       files = new Files(fs);
       membership.start(() -> TestService.LOAD, this);
     }

@@ -3,6 +3,7 @@ package io.regionfs.fs;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.LeasingNodes.Node;
 import io.regionfs.meta.Metadata.Read;
 import io.regionfs.model.AttributeChange;
@@ -234,6 +235,34 @@ class TreeReadingTest {
       assertThat(open.seek(10, false)).isEqualTo(10);
       assertThat(nodes.regions.handles).hasValue(0);
       assertThat(Files.refusal(() -> open.seek(5000, true))).contains(Errno.ENXIO);
+    }
+  }
+
+  @Test
+  void mappedPagesThatCameWithoutTheRegionFollowChanges() {
+    InodeId file = filled(1, 4).get(0);
+    Node mapper = nodes.third;
+    list(mapper);
+    List<InodeId> dropped = new CopyOnWriteArrayList<>();
+    mapper.fs.onForget(
+        new FileSystem.ForgetListener() {
+          @Override
+          public void forget(InodeId inode) {}
+
+          @Override
+          public void forgetAll() {}
+
+          @Override
+          public void dropPages(InodeId inode, long offset, long length) {
+            dropped.add(inode);
+          }
+        });
+    try (OpenFile open = mapper.files.open(file, Files.O_RDONLY);
+        TransferBuffer page = mapper.fs.newBuffer(4096)) {
+      open.readPages(0, 4096, page, (address, count) -> assertThat(count).isEqualTo(4));
+      assertThat(nodes.regions.together).hasSize(1);
+      overwrite(file);
+      await(() -> dropped.contains(file));
     }
   }
 
