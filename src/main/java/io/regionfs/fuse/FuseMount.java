@@ -112,7 +112,15 @@ public final class FuseMount implements AutoCloseable {
           case SPIN -> new SpinningChannel(fd);
           default -> session.channel();
         };
-    RequestService service = new RequestService(channel, fileSystem, clock, options.squashRoot());
+    RequestService service;
+    try {
+      service = new RequestService(channel, fileSystem, clock, options.squashRoot());
+    } catch (RuntimeException e) {
+      MountDetacher.detach(mountPoint); // nobody would answer, so every program would hang in it
+      session.close();
+      clock.shutdownNow();
+      throw e;
+    }
     if (options.pageCache()) {
       service.pageCache().enable();
     }

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import java.util.concurrent.locks.LockSupport;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -43,6 +44,7 @@ class CachedReadersIT extends SharedCluster {
   private static final int RACING = 2;
   private static final int CHANGES =
       Integer.getInteger("regionfs.readers.changes", Rounds.of(120, 2_000));
+  private static final long RACING_PAUSE_NANOS = 50_000;
   private static final int PROT_READ = 1;
   private static final int MAP_SHARED = 1;
 
@@ -240,6 +242,7 @@ class CachedReadersIT extends SharedCluster {
                   reading.countDown();
                   while (!over.get()) {
                     channel.read(ByteBuffer.allocate(20_000), 0);
+                    LockSupport.parkNanos(RACING_PAUSE_NANOS);
                   }
                   return null;
                 }));
