@@ -710,7 +710,7 @@ public abstract class MetadataContract {
     a.metadata.setAttributes(x, AttributeChange.of(AttributeChange.Kill.ALL));
     a.metadata.setXattr(x, capability, capability, 0);
     assertThat(told.poll()).as("capability").isEqualTo(x);
-    assertThat(b.metadata.attributes(x).capability()).isTrue();
+    assertThat(a.metadata.attributes(x).capability()).isTrue();
     b.metadata.closeWrite(x, null);
     a.metadata.setXattr(x, capability, capability, 0);
     assertThat(told).as("it does not write any more").isEmpty();
