@@ -91,8 +91,10 @@ final class OpenInode {
       if (retired) {
         return false;
       }
-      region.requireUsable();
-      if (opens == 0 && !metadata.hasPartialLease(id)) { // with it, the close is only queued
+      if (opens > 0) {
+        region.requireUsable();
+      } else if (region.isEnded() || !metadata.hasPartialLease(id)) {
+        // With that lease, the close is only queued. A file that seems ended may only be removed.
         atService.lapse();
       }
       Attributes told = atService.begin(write);
