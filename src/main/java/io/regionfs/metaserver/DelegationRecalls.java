@@ -107,7 +107,16 @@ final class DelegationRecalls implements AutoCloseable {
                               .toList());
               return left.isEmpty() ? next.get() : afterReturn(asker, left, next);
             },
-            executor);
+            this::runInTerm);
+  }
+
+  /** After the term, the client has to ask the next leader. */
+  private void runInTerm(Runnable task) {
+    try {
+      executor.execute(task);
+    } catch (RejectedExecutionException e) {
+      throw new NotLeading("this replica led before");
+    }
   }
 
   /**
