@@ -115,9 +115,12 @@ final class EstaleRetries {
    */
   void done(int thread, int opcode) {
     Retry retry = current(thread);
-    if (retry != null && retry.opcode == opcode && !retry.done) {
+    // The retry of a CREATE ends with OPEN if it has found the file.
+    if (retry != null
+        && !retry.done
+        && (retry.opcode == opcode || (retry.opcode == Opcode.CREATE && opcode == Opcode.OPEN))) {
       synchronized (this) {
-        put(thread, new Retry(opcode, retry.end, true, retry.found, retry.target, null));
+        put(thread, new Retry(retry.opcode, retry.end, true, retry.found, retry.target, null));
       }
     }
   }

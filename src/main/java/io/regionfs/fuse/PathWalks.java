@@ -6,8 +6,12 @@ import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.Rename;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.posix.Architecture;
+import java.time.Duration;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -23,31 +27,44 @@ final class PathWalks {
    * kernel repeats after ESTALE. Source: retry_estale() in fs/namei.c and fs/xattr.c.
    */
   private static final Set<Long> RESTARTABLE =
-      Stream.of(
-              Architecture.choose(2, NONE), // open
-              Architecture.choose(85, NONE), // creat
-              Architecture.choose(257, 56), // openat
-              437, // openat2
-              Architecture.choose(83, NONE), // mkdir
-              Architecture.choose(258, 34), // mkdirat
-              Architecture.choose(133, NONE), // mknod
-              Architecture.choose(259, 33), // mknodat
-              Architecture.choose(87, NONE), // unlink
-              Architecture.choose(84, NONE), // rmdir
-              Architecture.choose(263, 35), // unlinkat
-              Architecture.choose(88, NONE), // symlink
-              Architecture.choose(266, 36), // symlinkat
-              Architecture.choose(86, NONE), // link
-              Architecture.choose(265, 37), // linkat
-              Architecture.choose(82, NONE), // rename
-              Architecture.choose(264, 38), // renameat
-              Architecture.choose(316, 276), // renameat2
-              Architecture.choose(188, 5), // setxattr
-              Architecture.choose(189, 6), // lsetxattr
-              Architecture.choose(197, 14), // removexattr
-              Architecture.choose(198, 15)) // lremovexattr
-          .map(Integer::longValue)
-          .collect(Collectors.toUnmodifiableSet());
+      numbers(
+          Architecture.choose(83, NONE), // mkdir
+          Architecture.choose(258, 34), // mkdirat
+          Architecture.choose(133, NONE), // mknod
+          Architecture.choose(259, 33), // mknodat
+          Architecture.choose(87, NONE), // unlink
+          Architecture.choose(84, NONE), // rmdir
+          Architecture.choose(263, 35), // unlinkat
+          Architecture.choose(88, NONE), // symlink
+          Architecture.choose(266, 36), // symlinkat
+          Architecture.choose(86, NONE), // link
+          Architecture.choose(265, 37), // linkat
+          Architecture.choose(82, NONE), // rename
+          Architecture.choose(264, 38), // renameat
+          Architecture.choose(316, 276), // renameat2
+          Architecture.choose(188, 5), // setxattr
+          Architecture.choose(189, 6), // lsetxattr
+          Architecture.choose(197, 14), // removexattr
+          Architecture.choose(198, 15)); // lremovexattr
+
+  /** The same for open, creat, openat and openat2, which other requests may answer with ESTALE. */
+  private static final Set<Long> OPENS =
+      numbers(
+          Architecture.choose(2, NONE),
+          Architecture.choose(85, NONE),
+          Architecture.choose(257, 56),
+          437);
+
+  /**
+   * No names of the directory are cached for as long, so a later call cannot be mistaken for it.
+   */
+  private static final long RESTART_NANOS = Duration.ofSeconds(1).toNanos();
+
+  /** A call that got ESTALE, and has not entered the directory again. So it holds no lock. */
+  private record Restart(InodeId directory, long end) {}
+
+  /** By thread. */
+  private final Map<Integer, Restart> restarts = new ConcurrentHashMap<>();
 
   private final KernelCaches caches;
   private final EstaleRetries retries;
@@ -86,17 +103,40 @@ final class PathWalks {
     }
   }
 
+  private static Set<Long> numbers(Integer... calls) {
+    return Stream.of(calls).map(Integer::longValue).collect(Collectors.toUnmodifiableSet());
+  }
+
   private void checkNames(Request in) {
     int thread = in.thread();
+    InodeId directory = in.node();
+    Restart restart = restarts.isEmpty() ? null : restarts.get(thread);
+    boolean restarting = restart != null && restart.end - System.nanoTime() > 0;
+    if (restart != null && (!restarting || restart.directory.equals(directory))) {
+      restarts.remove(thread);
+      if (restarting) {
+        caches.drainNames(directory);
+      }
+    }
+    boolean again = restart != null && restarting && restart.directory.equals(directory);
+    boolean mayReopen = retries.mayRestart(thread); // now, because the answer ages during a wait
     try {
-      caches.checkNames(
-          in.node(),
-          () -> retries.mayRestart(thread) && RESTARTABLE.contains(SystemCall.of(thread).number()));
+      caches.checkNames(directory, () -> !again && isRestartable(thread, mayReopen));
     } catch (FsException e) {
       if (e.errno() == Errno.ESTALE) {
-        retries.restarts(thread);
+        long now = System.nanoTime();
+        restarts.values().removeIf(old -> old.end - now < 0);
+        restarts.put(thread, new Restart(directory, now + RESTART_NANOS));
+        if (OPENS.contains(SystemCall.of(thread).number())) {
+          retries.restarts(thread);
+        }
       }
       throw e;
     }
+  }
+
+  private static boolean isRestartable(int thread, boolean mayReopen) {
+    long call = SystemCall.of(thread).number();
+    return RESTARTABLE.contains(call) || (mayReopen && OPENS.contains(call));
   }
 }

@@ -216,6 +216,14 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     }
   }
 
+  /**
+   * For a call that starts again after ESTALE from {@link #checkNames}: returns when the directory
+   * has no suspect name that could stop the call a second time.
+   */
+  public void drainNames(InodeId directory) {
+    nameInvalidator.drain(directory);
+  }
+
   /** Serves a request for which the kernel may hold the lock of this inode. */
   public void whileLocked(InodeId inode, Runnable request) {
     nameInvalidator.locked(inode.value());

@@ -138,6 +138,24 @@ final class NameInvalidator implements AutoCloseable {
     }
   }
 
+  /** Returns when no suspect name is left. The program that waits must hold no lock. */
+  void drain(InodeId directory) {
+    inFlight.incrementAndGet();
+    try {
+      waiting.run();
+      List<Suspect> left = unchecked(directory, Set.of());
+      for (; !left.isEmpty(); left = unchecked(directory, Set.of())) {
+        if (left.stream().anyMatch(NameInvalidator::isDroppable)) {
+          boolean unused = await(start(directory));
+        } else {
+          LockSupport.parkNanos(this, STEP);
+        }
+      }
+    } finally {
+      inFlight.decrementAndGet();
+    }
+  }
+
   private List<Suspect> unchecked(InodeId directory, Set<Entry> right) {
     List<Suspect> suspects = names.suspects(directory.value(), clock.getAsLong());
     suspects.removeIf(suspect -> right.contains(suspect.entry()));

@@ -152,6 +152,17 @@ class NameInvalidatorTest {
   }
 
   @Test
+  void aCallThatStartsAgainLeavesNoNameThatCouldStopItOnceMore() {
+    give("a", false).sent();
+    give("b", true).sent();
+    host.listener().forget(ROOT);
+    channel.duringNotice = () -> now.addAndGet(SECOND); // the renewed name settles meanwhile
+    caches.drainNames(ROOT);
+    assertThat(notices()).containsExactly("expire a", "expire b");
+    assertThat(attributesAreCached()).isTrue();
+  }
+
+  @Test
   void aCallThatCannotStartAgainWaitsUntilTheNameExpires() {
     give("a", false).sent();
     other.rmdir(ROOT, Name.of("a"));
