@@ -58,16 +58,27 @@ def whole(fd):
     return os.pread(fd, 16 << 20, 0)
 
 
+def refaults():
+    """How many pages the kernel has read again after it had reclaimed them."""
+    with open('/proc/vmstat') as file:
+        return int(re.search(r'workingset_refault\w*file (\d+)', file.read())[1])
+
+
 def free(work):
-    """A busy machine may lose its lease, and with it the pages."""
+    """The kernel may reclaim pages, and a busy machine may lose its lease."""
     for _ in range(5):
         work()
-        recalls, before = metric('page_cache_recalls_total'), cost()
+        recalls, reclaimed, before = metric('page_cache_recalls_total'), refaults(), cost()
         work()
-        if cost() == before:
+        reads, moved = (now - then for now, then in zip(cost(), before))
+        if max(reads, moved / PAGE) <= refaults() - reclaimed:
             return
-        assert metric('page_cache_recalls_total') > recalls, f'{before} became {cost()}'
+        assert metric('page_cache_recalls_total') > recalls, f'{reads} reads, {moved} bytes'
     raise AssertionError('no lease lasts')
+
+
+def read_once():
+    os.close(cached(b'text'))
 
 
 def read_again():
@@ -97,7 +108,7 @@ def only_writer():
     direct, other = os.open(here, os.O_WRONLY), None
     for step in range(60):
         other = os.open(there, os.O_RDWR) if step == 20 else other
-        at, text = step * 3001, os.urandom(step * 150 + 1)
+        at, text = step * 3001, os.urandom(step * 1500 + 1)
         os.pwrite([fd, direct, other or fd][step % 3], text, at)
         data[at:at + len(text)] = text
         assert whole(fd) == data, step
@@ -120,6 +131,44 @@ def stores_after_writes():
     os.pwrite(os.open(there, os.O_WRONLY), b'd', 2 * PAGE)
     expected[2 * PAGE] = ord('d')
     assert whole(fd) == expected
+
+
+def failed_direct_write():
+    fd = cached(b'here', os.O_RDWR)
+    fcntl.fcntl(fd, fcntl.F_SETFL, os.O_DIRECT)
+    os.pwrite(os.open(there, os.O_WRONLY), b' and there', 4)
+    try:
+        os.pwrite(fd, b'x', 1 << 47)
+        raise AssertionError('written')
+    except OSError as error:
+        assert error.errno == errno.EFBIG
+    assert whole(fd) == b'here and there'
+
+
+def failed_cached_write():
+    fd = cached(b'a' * PAGE, os.O_RDWR)
+    last = (1 << 47) - 2 * PAGE
+    os.pwrite(fd, b'a' * PAGE, last)
+    mapping = mmap.mmap(fd, PAGE, offset=last)
+    assert mapping[0] == ord('a')
+    try:
+        os.pwrite(fd, b'b' * 3 * PAGE, last)
+        raise AssertionError('written')
+    except OSError as error:
+        assert error.errno == errno.EFBIG
+    assert mapping[:] == b'a' * PAGE
+    mapping[0] = ord('c')
+    mapping.flush()
+    assert os.pread(os.open(there, os.O_RDONLY), PAGE, last) == b'c' + b'a' * (PAGE - 1)
+
+
+def copied_at_home():
+    os.close(cached(b'old'))
+    source, target = os.open(there, os.O_RDONLY), os.open(there + '.copy', os.O_RDWR | os.O_CREAT)
+    os.pwrite(os.open(here, os.O_WRONLY), b' and new', 3)
+    while os.copy_file_range(source, target, 1 << 30):
+        pass
+    assert whole(target) == b'old and new'
 
 
 def beside_readers(first, change, is_right):

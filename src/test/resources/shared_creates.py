@@ -146,5 +146,14 @@ def fight(a, b, names):
     assert all(sorted(read(f'{a}/log{i}')) == list(b'ab') for i in range(names))
 
 
+def churn(a, b, rounds):
+    """A name comes and goes, also between the kernel's two attempts at one open."""
+    def work(directory, _):
+        for _ in range(rounds):
+            write(f'{directory}/name', b'x', os.O_APPEND)
+            assert error(os.unlink, f'{directory}/name') in (0, errno.ENOENT)
+    both(work, a, b)
+
+
 globals()[sys.argv[1]](sys.argv[2], sys.argv[3], int(sys.argv[4]))
 print('ok')

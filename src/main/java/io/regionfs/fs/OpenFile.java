@@ -72,8 +72,11 @@ public interface OpenFile extends AutoCloseable {
   /**
    * Follows a {@link #write} whose bytes the kernel has also put into its pages. Later stores
    * through mappings are compared with these bytes.
+   *
+   * @param kept false if {@link #dropPages} follows at once
    */
-  default void wroteThroughPages(long offset, TransferBuffer source, int position, int length) {}
+  default void wroteThroughPages(
+      long offset, TransferBuffer source, int position, int length, boolean kept) {}
 
   /** Size and times as the file's home has them now. Fails as a read would. */
   default RegionStat stat() {

@@ -203,8 +203,9 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
-  public void wroteThroughPages(long offset, TransferBuffer source, int position, int length) {
-    hold.inode().pages().wroteThrough(offset, source.address() + position, length);
+  public void wroteThroughPages(
+      long offset, TransferBuffer source, int position, int length, boolean kept) {
+    hold.inode().pages().wroteThrough(offset, source.address() + position, length, kept);
   }
 
   @Override

@@ -162,7 +162,8 @@ final class Dispatcher implements AutoCloseable {
       case Opcode.RENAME2 -> names.rename2(in, out);
       case Opcode.LINK -> names.link(in, out);
       case Opcode.OPEN -> files.open(in, out);
-      case Opcode.CREATE -> creates.create(in, () -> files.create(in, out));
+      case Opcode.CREATE ->
+          creates.create(in, () -> files.create(in, out, retries.mayRestart(in.thread())));
       case Opcode.TMPFILE -> files.tmpfile(in, out);
       case Opcode.RELEASE -> files.release(in, out);
       case Opcode.FLUSH -> files.flush(in, out);

@@ -17,6 +17,8 @@ import java.util.concurrent.ConcurrentHashMap;
  * <p>This is not enough for io_uring, which also has an operation to truncate. There, a request
  * counts as the kernel's own if the thread's last write of the same open file failed.
  *
+ * <p>A plain write is undone in the same way if a cached descriptor has got O_DIRECT later.
+ *
  * <p>Thread-safe. Source: fuse_direct_IO in fs/fuse/file.c.
  */
 final class FailedWrites {
@@ -44,6 +46,7 @@ final class FailedWrites {
     int thread = setattr.thread();
     boolean failed = handles.remove(thread, setattr.int64(SetAttr.HANDLE));
     long call = SystemCall.of(thread).number();
-    return call == SystemCall.IO_SUBMIT || (failed && call == SystemCall.IO_URING_ENTER);
+    return call == SystemCall.IO_SUBMIT
+        || (failed && (call == SystemCall.IO_URING_ENTER || SystemCall.isWrite(call)));
   }
 }

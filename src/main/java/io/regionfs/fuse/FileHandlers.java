@@ -3,6 +3,7 @@ package io.regionfs.fuse;
 import io.regionfs.data.BackingFile;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.fs.SharedDirectories;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.cache.PassThrough;
@@ -24,9 +25,11 @@ import io.regionfs.fuse.protocol.RequestLayout.Read;
 import io.regionfs.fuse.protocol.RequestLayout.SetAttr;
 import io.regionfs.fuse.protocol.RequestLayout.Write;
 import io.regionfs.model.AttributeChange.Kill;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
+import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -45,6 +48,11 @@ final class FileHandlers implements AutoCloseable {
   private static final int SEEK_DATA = 3;
   private static final int SEEK_HOLE = 4;
   private static final int PERMISSION_BITS = 07777;
+  private static final int STICKY = 01000;
+  private static final int CREATE_ATTEMPTS = 10;
+
+  /** The kernel does not keep the pages of larger writes. Twins of them would cost a third copy. */
+  private static final int MOST_KEPT_WRITE_BYTES = 64 << 10;
 
   /** The flags of an open file whose reads and writes come to this node. */
   private static final int SERVED =
@@ -117,11 +125,60 @@ final class FileHandlers implements AutoCloseable {
         : null;
   }
 
-  void create(Request in, Reply out) {
+  /**
+   * @param restartable whether the kernel would repeat the call after ESTALE
+   */
+  void create(Request in, Reply out, boolean restartable) {
     int flags = in.int32(Create.FLAGS);
-    long mark = caches.mark(in.node());
-    FileSystem.Created created = createNew(in, flags);
-    send(in, out, in.name(Create.NAME), mark, created);
+    for (int attempt = 1; ; attempt++) {
+      long mark = caches.mark(in.node());
+      try {
+        send(in, out, in.name(Create.NAME), mark, createNew(in, flags));
+        return;
+      } catch (FsException e) {
+        if (restartable || e.errno() != Errno.ESTALE || attempt == CREATE_ATTEMPTS) {
+          throw e;
+        }
+        if (openExisting(in, out, e)) {
+          return;
+        }
+      }
+    }
+  }
+
+  /**
+   * Answers a CREATE with the file that has the name already. The kernel checks no permission of
+   * it, so this is refused unless the program certainly may open it. In a sticky directory, Linux
+   * may protect programs from files of other users.
+   *
+   * @return false if the name is gone again
+   */
+  private boolean openExisting(Request in, Reply out, FsException refusal) {
+    SharedDirectories rights = fileSystem.sharedDirectories();
+    int flags = in.int32(Create.FLAGS);
+    Attributes found;
+    OpenFile file;
+    try {
+      found = fileSystem.lookup(in.node(), in.name(Create.NAME));
+      if (found.type() == FileType.DIRECTORY) {
+        fileSystem.forgotten(found.inode(), 1); // the kernel does not hear of this lookup
+      }
+      if (rights == null
+          || found.type() != FileType.FILE
+          || !rights.permits(found, in.caller(), RootSquash.wantedBy(flags))
+          || (found.uid() != in.caller().uid()
+              && (fileSystem.attributes(in.node()).mode() & STICKY) != 0)) {
+        throw refusal;
+      }
+      file = fileSystem.open(found.inode(), flags | FileSystem.OPEN_KILLS, in.caller());
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return false;
+    }
+    send(in, out, null, KernelCaches.NOT_LEASED, new FileSystem.Created(found, file));
+    return true;
   }
 
   private void send(
@@ -275,6 +332,15 @@ final class FileHandlers implements AutoCloseable {
     }
     out.int64(ReplyLayout.Write.SIZE, length);
     out.send(ReplyLayout.Write.END);
+    if (length > MOST_KEPT_WRITE_BYTES && wentThroughPages(opened, flags)) {
+      opened.file.dropPages(offset, length); // nobody waits for this thread any more
+    }
+  }
+
+  private static boolean wentThroughPages(Opened opened, int writeFlags) {
+    return opened.cache != null
+        && opened.cache.isCached()
+        && (writeFlags & (Write.FROM_CACHE | Write.HAS_LOCK_OWNER)) == 0;
   }
 
   private void write(Request in, Opened opened, long offset, int length) {
@@ -286,13 +352,19 @@ final class FileHandlers implements AutoCloseable {
       boolean append = (in.int32(Write.OPEN_FLAGS) & O_APPEND) != 0;
       file.write(offset, in.buffer(), in.inBuffer(Write.DATA), length, append);
       written = true;
-      if (opened.cache != null && opened.cache.isCached()) {
-        file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
+      if (wentThroughPages(opened, in.int32(Write.WRITE_FLAGS))) {
+        boolean kept = length <= MOST_KEPT_WRITE_BYTES;
+        file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length, kept);
       }
     } finally {
       opened.written(offset + length);
       if (!written) {
         failedWrites.failed(in.thread(), in.int64(Handle.HANDLE));
+      }
+      if (!written && wentThroughPages(opened, in.int32(Write.WRITE_FLAGS))) {
+        // Mappings have the refused bytes. They must not count as stores, and have to go.
+        file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length, false);
+        caches.pageCache().dropSoon(() -> file.dropPages(offset, length));
       }
     }
   }
@@ -352,6 +424,8 @@ final class FileHandlers implements AutoCloseable {
   void copyFileRange(Request in, Reply out) {
     Opened source = files.get(in.int64(CopyFileRange.HANDLE));
     Opened target = files.get(in.int64(CopyFileRange.TARGET_HANDLE));
+    // The kernel has cut the length off at the size that it knows. The next call would end there.
+    caches.pageCache().followSize(in.node(), source.file, in.thread());
     if (source.backing != null && target.backing != null) {
       throw new FsException(Errno.EOPNOTSUPP, "the kernel, which uses both, copies faster");
     }
@@ -367,11 +441,6 @@ final class FileHandlers implements AutoCloseable {
       copied = target.file.copyFrom(source.file, from, to, length, out.staging());
     } finally {
       target.written(to + copied);
-    }
-    // The kernel has cut the length off at the size that it knows, and would end the next call
-    // there.
-    if (source.backing == null) {
-      caches.pageCache().followSize(in.node(), source.file, in.thread());
     }
     out.int64(ReplyLayout.Write.SIZE, copied);
     out.send(ReplyLayout.Write.END);

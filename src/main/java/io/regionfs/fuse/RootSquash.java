@@ -106,7 +106,8 @@ final class RootSquash {
     return new String(name, StandardCharsets.ISO_8859_1);
   }
 
-  private static int wantedBy(int openFlags) {
+  /** The rights that an open with these flags needs. */
+  static int wantedBy(int openFlags) {
     int access =
         switch (openFlags & ACCESS_MODE) {
           case WRITE_ONLY -> WRITE;

@@ -81,6 +81,15 @@ record SystemCall(long number, long first, long second, long third) {
     return Long.parseUnsignedLong(word.substring("0x".length()), 16);
   }
 
+  /** Whether the call is write(2) or one of its variants. */
+  static boolean isWrite(long number) {
+    return number == Architecture.choose(1, 64)
+        || number == Architecture.choose(18, 68)
+        || number == Architecture.choose(20, 66)
+        || number == Architecture.choose(296, 70)
+        || number == Architecture.choose(328, 287);
+  }
+
   /** The descriptor from which the call moves bytes without giving them to the program, or −1. */
   int splicedFrom() {
     if (number == SENDFILE) {

@@ -54,11 +54,24 @@ class PageCacheIT extends SharedCluster {
     run(program);
   }
 
+  @Order(1)
+  @ParameterizedTest
+  @ValueSource(strings = {"failed_direct_write", "failed_cached_write"})
+  void aFailedWriteChangesNothing(String program) throws Exception {
+    run(program);
+  }
+
+  @Order(1)
+  @Test
+  void aCopyAtTheHomeIncludesWhatAnotherHostHasAppended() throws Exception {
+    run("copied_at_home");
+  }
+
   @Order(2)
   @Test
   void aLostHomeIsNoticedAlthoughItsFileIsCached() throws Exception {
-    run("read_again");
-    Path file = cluster.mnt(2).resolve("read_again");
+    run("read_once");
+    Path file = cluster.mnt(2).resolve("read_once");
     cluster.cluster("power-off", 1).succeeded();
     cluster.cluster("start", 1).succeeded();
     Shell.await("reads fail", () -> !isReadable(file));

@@ -225,8 +225,14 @@ public final class InodePages {
   /**
    * A write has gone through the kernel's pages. The kernel keeps those that the write has filled,
    * although it never read them, so they get twins now.
+   *
+   * @param kept false if the pages are dropped at once; then only existing twins are updated
    */
-  public void wroteThrough(long offset, long bytes, int length) {
+  public void wroteThrough(long offset, long bytes, int length, boolean kept) {
+    if (!kept) {
+      written(offset, bytes, length);
+      return;
+    }
     long from = Math.min(offset + length, (offset + PAGE - 1) / PAGE * PAGE);
     long to = Math.max(from, (offset + length) / PAGE * PAGE);
     written(offset, bytes, (int) (from - offset));

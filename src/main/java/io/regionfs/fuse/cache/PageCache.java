@@ -308,6 +308,14 @@ public final class PageCache {
     }
   }
 
+  /**
+   * Drops pages in another thread, and waits only for a moment. This is for a handler for whose
+   * answer the kernel may be waiting before it can drop the last of them.
+   */
+  public void dropSoon(Runnable drop) {
+    unleased.dropSoon(drop);
+  }
+
   /** A request of the kernel has set the size of a file. Does not wait. */
   public void resized(InodeId inode, long size) {
     CachedFile file = files.find(inode);

@@ -55,7 +55,7 @@ final class UnleasedFiles implements AutoCloseable {
   private final ExecutorService threads =
       Executors.newCachedThreadPool(DaemonThreads.numbered("fuse-unleased"));
 
-  /** The last drop that was awaited. While it lasts, no other one is. */
+  /** The last drop that took too long. While it lasts, no other one is awaited. */
   private volatile Future<?> late = CompletableFuture.completedFuture(null);
 
   private static final class Watch {
@@ -112,16 +112,24 @@ final class UnleasedFiles implements AutoCloseable {
    * kernel may be waiting for a home, and the recall has to be answered.
    */
   void drop(List<CachedFile> files) {
+    dropSoon(() -> files.forEach(this::drop));
+  }
+
+  /** Runs the work in another thread, and waits for it for a moment. */
+  void dropSoon(Runnable drop) {
     try {
-      Future<?> dropped = threads.submit(() -> files.forEach(this::drop));
-      if (late.isDone()) {
+      Future<?> dropped = threads.submit(drop);
+      try {
+        if (late.isDone()) {
+          dropped.get(DROP_NANOS, TimeUnit.NANOSECONDS);
+        }
+      } catch (TimeoutException e) {
         late = dropped;
-        dropped.get(DROP_NANOS, TimeUnit.NANOSECONDS);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-    } catch (TimeoutException | RejectedExecutionException | ExecutionException e) {
-      LOG.debug("Pages of {} files are not dropped yet", files.size(), e);
+    } catch (RejectedExecutionException | ExecutionException e) {
+      LOG.debug("Pages were not dropped", e);
     }
   }
 

@@ -202,6 +202,9 @@ public final class RequestLayout {
     /** The bytes come from mapped pages, not from a write call. */
     public static final int FROM_CACHE = 1;
 
+    /** Set for a direct write. Other writes of programs have gone through the kernel's pages. */
+    public static final int HAS_LOCK_OWNER = 1 << 1;
+
     /**
      * The write clears the set-user-id and set-group-id bits, because the writer may not keep them.
      */
