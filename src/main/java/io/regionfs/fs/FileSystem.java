@@ -142,9 +142,12 @@ public interface FileSystem {
    */
   default void passThroughUsable(boolean usable) {}
 
-  /** Whether this host is the file's home. Then the kernel need not cache its bytes. */
-  default boolean isAtThisHost(Attributes file) {
-    return true;
+  /**
+   * Whether the kernel should cache the file's bytes under a lease. It should not if they are at
+   * this host, or if they can change although nobody has the file open for writing.
+   */
+  default boolean isCacheable(Attributes file) {
+    return false;
   }
 
   /** A buffer for reads and writes; the caller closes it. */

@@ -22,6 +22,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,6 +53,10 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private final int replicas;
   private final HeldLocks locks = new HeldLocks();
   private final NodeLease lease;
+
+  /** Whether a home is a program, which stores into the memory that it lends without telling. */
+  private final Map<NodeId, Boolean> programs = new ConcurrentHashMap<>();
+
   private final KnownDirectories directories = new KnownDirectories();
   private volatile @Nullable ForgetListener forgetListener;
 
@@ -441,8 +447,17 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @Override
-  public boolean isAtThisHost(Attributes file) {
-    return file.home().equals(self) && !file.stripes().exist();
+  public boolean isCacheable(Attributes file) {
+    NodeId home = file.home();
+    if (home.equals(self)) {
+      return file.stripes().exist();
+    }
+    Boolean program = programs.get(home);
+    if (program == null) {
+      program = metadata.node(home).program();
+      programs.put(home, program);
+    }
+    return !program;
   }
 
   @Override

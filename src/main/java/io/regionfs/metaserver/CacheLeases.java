@@ -391,6 +391,11 @@ final class CacheLeases implements AutoCloseable {
         inodes.add(PartialLeases.key(changes.inode(i)));
       }
     }
+    long written = operation.getOpen().getWrite() ? operation.getOpen().getInode() : 0;
+    if (written != 0 && reply.getErrno() == 0 && !inodes.contains(written)) {
+      inodes.add(written); // the only writer so far may have a lease
+      inodes.add(PartialLeases.key(written));
+    }
     int actor = call == null ? 0 : call.request.getNode();
     if (ReadReports.isReport(operation)) {
       inodes.forEach(inode -> accessed(inode, actor));

@@ -67,6 +67,8 @@ class LentBufferIT {
 
     // What the program stores is in the file, and what the mount writes is in the program's memory.
     memory.putLong(16, 42);
+    memory.get(0, expected);
+    assertThat(Files.readAllBytes(file)).as("not from a cache").isEqualTo(expected);
     try (RandomAccessFile open = new RandomAccessFile(file.toFile(), "rw")) {
       open.seek(16);
       assertThat(Long.reverseBytes(open.readLong())).isEqualTo(42);

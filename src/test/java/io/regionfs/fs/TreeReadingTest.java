@@ -59,9 +59,10 @@ class TreeReadingTest {
   }
 
   private List<InodeId> filled(int count, int bytes) {
-    return IntStream.range(0, count)
-        .mapToObj(i -> home.files.make("f" + i, text(i, bytes)))
-        .toList();
+    List<InodeId> files =
+        IntStream.range(0, count).mapToObj(i -> home.files.make("f" + i, text(i, bytes))).toList();
+    home.fs.sync(); // no other node gets a lease before the closes are sent
+    return files;
   }
 
   private static List<String> list(Node node) {

@@ -126,9 +126,17 @@ public final class PageCache {
 
     private void begin(boolean direct) {
       long generation = state.generation();
-      Attributes leased = direct ? null : leasedAttributes();
-      if (leased != null && fileSystem.isAtThisHost(leased)) {
-        return;
+      Attributes leased;
+      try {
+        leased = direct ? null : leasedAttributes();
+        if (leased != null && !fileSystem.isCacheable(leased)) {
+          return;
+        }
+      } catch (FsException e) {
+        if (e.errno() == Errno.EINTR) {
+          throw e;
+        }
+        return; // reads will report it
       }
       // Most files that are opened empty for writing are about to be filled.
       cached =
@@ -155,18 +163,11 @@ public final class PageCache {
 
     /** Null without a lease. A writer gets one by asking, if it is the only one. */
     private @Nullable Attributes leasedAttributes() {
-      try {
-        Attributes found =
-            write || fileSystem.leasedNanos(state.inode) > 0
-                ? fileSystem.attributes(state.inode)
-                : null;
-        return fileSystem.leasedNanos(state.inode) > 0 ? found : null;
-      } catch (FsException e) {
-        if (e.errno() == Errno.EINTR) {
-          throw e;
-        }
-        return null; // reads will report it
-      }
+      Attributes found =
+          write || fileSystem.leasedNanos(state.inode) > 0
+              ? fileSystem.attributes(state.inode)
+              : null;
+      return fileSystem.leasedNanos(state.inode) > 0 ? found : null;
     }
 
     /** Whether reads go through the page cache. */

@@ -80,9 +80,6 @@ final class Sessions {
     if (inode.opens == null) {
       inode.opens = new Opens();
     }
-    if (write && inode.isAtHome() && !inode.opens.writers().contains(node)) {
-      inodes.noteChanged(inode.id); // the only writer so far may have a lease
-    }
     inode.opens.open(node, write);
     inode.setAtHome(inode.isAtHome() || write);
     nodes.opened(node, inode.id);
