@@ -4,7 +4,7 @@ import io.regionfs.meta.Relatime;
 import io.regionfs.model.Attributes;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +19,7 @@ final class AccessTime {
   private static final Duration TICK = Duration.ofMillis(10);
 
   private final boolean kept;
-  private final Consumer<Instant> unreported;
+  private final BiConsumer<Instant, @Nullable Instant> unreported;
 
   /** Whether a read has been recorded since the last change. Later reads are then ignored. */
   private volatile boolean noted;
@@ -29,16 +29,27 @@ final class AccessTime {
 
   private volatile @Nullable Instant readAt;
 
+  /** The service's access time as this node last saw it before it read the file. */
+  private volatile @Nullable Instant committedBefore;
+
   /** When a program last set the access time. Reads by the kernel before this time are ignored. */
   private volatile Instant set = Instant.MIN;
 
   /**
    * @param kept false: reads do not move the access time, as with the mount option noatime
-   * @param unreported takes the time of the read at the last close
+   * @param unreported takes the time of the read at the last close, and the committed access time
+   *     before the read if that is known
    */
-  AccessTime(boolean kept, Consumer<Instant> unreported) {
+  AccessTime(boolean kept, BiConsumer<Instant, @Nullable Instant> unreported) {
     this.unreported = unreported;
     this.kept = kept;
+  }
+
+  /** The service has these attributes, if they are known. */
+  void seen(@Nullable Attributes committed) {
+    if (readAt == null) {
+      committedBefore = committed == null ? null : committed.atime();
+    }
   }
 
   void read() {
@@ -76,6 +87,7 @@ final class AccessTime {
   /** A program has set the access time. */
   void set() {
     set = Instant.now();
+    committedBefore = null;
     served = false;
     noted = false;
     readAt = null;
@@ -88,7 +100,7 @@ final class AccessTime {
   void closed(boolean written) {
     Instant read = written && served ? Instant.now() : readAt;
     if (read != null) {
-      unreported.accept(read);
+      unreported.accept(read, committedBefore);
     }
     served = false;
     noted = false;
@@ -102,6 +114,7 @@ final class AccessTime {
    * @param byKernel see {@link #readByKernel}
    */
   Attributes shown(Attributes committed, @Nullable Instant byKernel) {
+    seen(committed);
     Instant before = readAt;
     if (before != null && before.isBefore(committed.mtime())) {
       noted = false;

@@ -101,6 +101,7 @@ final class OpenInode {
       if (opens == 0 && told != null && told.links() == 0) {
         throw new FsException(Errno.ENOENT, "inode " + id + " has no name any more");
       }
+      accessTime.seen(told != null ? told : metadata.leasedAttributes(id));
       count(write);
       return true;
     } finally {

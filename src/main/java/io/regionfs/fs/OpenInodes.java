@@ -329,7 +329,7 @@ final class OpenInodes implements AutoCloseable {
         regions,
         policy,
         keeper,
-        new AccessTime(accessTimes, time -> reads.add(id, time)),
+        new AccessTime(accessTimes, (time, before) -> reads.add(id, time, before)),
         this::noteClosing);
   }
 

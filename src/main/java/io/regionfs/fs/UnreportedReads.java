@@ -14,6 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,12 +49,16 @@ final class UnreportedReads {
     this.later = later;
   }
 
-  /** Notes a read, unless the cached attributes show that it does not move the access time. */
-  void add(InodeId file, Instant time) {
+  /**
+   * Notes a read, unless the cached attributes show that it does not move the access time.
+   *
+   * @param before the committed access time before the read, for a file without a lease
+   */
+  void add(InodeId file, Instant time, @Nullable Instant before) {
     Attributes known = metadata.leasedAttributes(file);
     boolean moves = known == null || known.atHome() || Relatime.moves(time, shown(known));
     if (moves && reads.size() < MOST) {
-      Read read = new Read(file, time, known == null ? null : known.atime());
+      Read read = new Read(file, time, known == null ? before : known.atime());
       reads.merge(
           file,
           List.of(read),

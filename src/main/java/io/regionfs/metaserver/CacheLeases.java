@@ -433,7 +433,11 @@ final class CacheLeases implements AutoCloseable {
     }
   }
 
+  /** None under a quota: the close would be late, and a removed file counts until then. */
   private @Nullable Grant partialGrant(int node, long file) {
+    if (replica.<Boolean>read(names -> names.countsForQuota(file))) {
+      return null;
+    }
     LeaseHolder holder = recaller == null ? null : recalls.grantee(node, now());
     long key = PartialLeases.key(file);
     if (holder == null || !grants.add(key, holder.number())) {

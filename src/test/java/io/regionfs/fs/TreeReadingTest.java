@@ -179,6 +179,18 @@ class TreeReadingTest {
   }
 
   @Test
+  void aReportWithoutALeaseDoesNotUndoAnAccessTimeThatWasSet() {
+    InodeId file = filled(1, 10).get(0);
+    list(reader);
+    try (OpenFile open = reader.fs.open(file, 0, Files.CALLER)) {
+      open.markRead();
+      setAccessTime(home, file, LONG_AGO);
+    }
+    reader.fs.close(); // reports
+    assertThat(home.fs.attributes(file).atime()).isEqualTo(LONG_AGO);
+  }
+
+  @Test
   void aLateReportDoesNotUndoAnAccessTimeThatWasSet() {
     List<InodeId> files = filled(2, 10);
     list(reader);

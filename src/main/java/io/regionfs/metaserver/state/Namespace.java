@@ -343,6 +343,11 @@ public final class Namespace {
     return inode != null && !inode.isAtHome();
   }
 
+  public boolean countsForQuota(long id) {
+    Inode inode = inodes.find(id);
+    return inode != null && inodes.quotas().coverAny(inode);
+  }
+
   /** Whether this node is the home of the file, or of some of its stripes. */
   public boolean hasBytesAt(long id, int node) {
     Inode inode = inodes.find(id);
