@@ -227,10 +227,16 @@ def stopped():
 
 def sent_and_copied():
     fd = cached(b'old')
+    other = os.open(here, os.O_RDONLY)
     writer = os.open(there, os.O_WRONLY)
     os.pwrite(writer, b'new', 0)
     out, into = os.pipe()
     assert os.sendfile(into, fd, 0, 100) == 3 and os.read(out, 100) == b'new'
+    time.sleep(0.5)  # the pages of that call are dropped first
+    os.posix_fadvise(other, 0, 0, os.POSIX_FADV_WILLNEED)
+    time.sleep(0.2)
+    os.pwrite(writer, b'NEW', 0)
+    until('pages that were read ahead are gone', lambda: os.sendfile(into, other, 0, 100) and os.read(out, 100) == b'NEW')
     for source in fd, os.open(here, os.O_RDONLY):
         size = os.fstat(source).st_size
         os.pwrite(writer, b'+' * 10000, size)

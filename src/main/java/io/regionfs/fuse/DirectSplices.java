@@ -73,6 +73,16 @@ final class DirectSplices implements AutoCloseable {
     private volatile boolean spliced;
 
     /**
+     * Whether the thread that waited for the last pages was seen in a page fault, or not at all.
+     */
+    private volatile boolean maybeMapped;
+
+    /** Whether no mapping needs the last pages. They may be for posix_fadvise(2), for example. */
+    boolean areUnmapped() {
+      return !maybeMapped;
+    }
+
+    /**
      * When O_DIRECT was last set. It may have to be set again, because a program can clear it with
      * F_SETFL.
      */
@@ -108,6 +118,7 @@ final class DirectSplices implements AutoCloseable {
       return pages.spliced; // the kernel reads ahead while the thread does something else
     }
     pages.mapped = call.equals(SystemCall.FAULT);
+    pages.maybeMapped = pages.mapped || call.equals(SystemCall.HIDDEN);
     int descriptor = call.splicedFrom();
     pages.spliced = descriptor >= 0;
     if (pages.spliced && pages.isToBeSet()) {

@@ -310,6 +310,9 @@ final class FileHandlers implements AutoCloseable {
         file.readPages(offset, length, out.staging(), out);
       } else {
         opened.cache.readPages(offset, length, out, in.thread());
+        if (opened.pages.areUnmapped()) {
+          opened.cache.dropLater();
+        }
       }
       if (spliced) {
         splices.dropLater(() -> file.dropPages(offset, length));

@@ -239,6 +239,13 @@ public final class PageCache {
       }
     }
 
+    /** Has pages dropped soon that are not current, so that sendfile(2) does not find them. */
+    public void dropLater() {
+      if (cached) {
+        unleased.willRead(state);
+      }
+    }
+
     /** This host has changed bytes before this offset, or tried to. Does not wait. */
     public void written(long end) {
       if (state.written(end)) {
