@@ -117,6 +117,20 @@ def only_writer():
     until('the lease is back', lambda: is_cached(fd))
 
 
+def only_writer_in_own_directory():
+    global there, here
+    os.mkdir(there)
+    there, here = there + '/file', here + '/file'
+    os.close(cached(b'text'))
+    for i in range(20):  # this host asks for the directory
+        os.close(os.open(f'{here}.{i}', os.O_CREAT))
+        time.sleep(0.1)
+    fd = os.open(here, os.O_RDWR)
+    free(lambda: whole(fd))
+    os.pwrite(os.open(there, os.O_WRONLY), b'more text', 0)
+    assert whole(fd) == b'more text'
+
+
 def stores_after_writes():
     fd = cached(b'a' * 3 * PAGE, os.O_RDWR)
     mapping = mmap.mmap(fd, 0)

@@ -415,7 +415,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     }
     sender.lock.lock();
     try {
-      return returning == 0 && !sender.isSuspended() && names.isSettled(inode.value());
+      return returning == 0 && !sender.isSuspended() && names.isLeased(inode.value());
     } finally {
       sender.lock.unlock();
     }

@@ -49,7 +49,13 @@ class PageCacheIT extends SharedCluster {
 
   @Order(1)
   @ParameterizedTest
-  @ValueSource(strings = {"only_writer", "stores_after_writes", "read_at_random"})
+  @ValueSource(
+      strings = {
+        "only_writer",
+        "only_writer_in_own_directory",
+        "stores_after_writes",
+        "read_at_random"
+      })
   void aDatabaseReadsFromTheCache(String program) throws Exception {
     run(program);
   }

@@ -30,6 +30,7 @@ import java.util.stream.Stream;
  * they are not made here.
  */
 public final class DelegatedNamespace {
+  private final int node;
   private final Namespace namespace = Namespace.withoutRoot();
   private final Inodes inodes = namespace.inodes();
 
@@ -41,6 +42,7 @@ public final class DelegatedNamespace {
    */
   public DelegatedNamespace(int node) {
     inodes.noteRemoved(removed);
+    this.node = node;
     namespace.nodes().restore(SnapshotMember.newBuilder().setNode(node).setLiving(true).build());
   }
 
@@ -83,9 +85,13 @@ public final class DelegatedNamespace {
     removed.clear();
   }
 
-  /** Whether the inode is here and its attributes are current. */
-  public boolean isSettled(long inode) {
-    return namespace.isSettled(inode);
+  /**
+   * Whether the delegation serves as a lease on the inode: its attributes here are current, or this
+   * node is the only writer of another host's file.
+   */
+  public boolean isLeased(long inode) {
+    return namespace.isSettled(inode)
+        || (namespace.isOnlyWriter(inode, node) && !namespace.hasBytesAt(inode, node));
   }
 
   /** Whether the command concerns only what is here. */
