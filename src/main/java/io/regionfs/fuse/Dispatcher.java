@@ -29,6 +29,7 @@ final class Dispatcher implements AutoCloseable {
   private final NameHandlers names;
   private final InodeHandlers inodes;
   private final FileHandlers files;
+  private final CreateHandlers newFiles;
   private final DirectoryHandlers directories;
   private final XattrHandlers xattrs;
   private final LockHandlers locks;
@@ -60,6 +61,7 @@ final class Dispatcher implements AutoCloseable {
     FailedWrites failedWrites = new FailedWrites();
     this.inodes = new InodeHandlers(fileSystem, caches, retries, failedWrites);
     this.files = new FileHandlers(fileSystem, caches, entries, passThrough, failedWrites);
+    this.newFiles = new CreateHandlers(fileSystem, caches, files);
     this.directories = new DirectoryHandlers(fileSystem, caches, listers);
     this.xattrs = new XattrHandlers(fileSystem, caches);
     this.locks = new LockHandlers(files, interrupts);
@@ -163,8 +165,8 @@ final class Dispatcher implements AutoCloseable {
       case Opcode.LINK -> names.link(in, out);
       case Opcode.OPEN -> files.open(in, out);
       case Opcode.CREATE ->
-          creates.create(in, () -> files.create(in, out, retries.mayRestart(in.thread())));
-      case Opcode.TMPFILE -> files.tmpfile(in, out);
+          creates.create(in, () -> newFiles.create(in, out, retries.mayRestart(in.thread())));
+      case Opcode.TMPFILE -> newFiles.tmpfile(in, out);
       case Opcode.RELEASE -> files.release(in, out);
       case Opcode.FLUSH -> files.flush(in, out);
       case Opcode.FSYNC -> files.fsync(in, out);

@@ -3,7 +3,6 @@ package io.regionfs.fuse;
 import io.regionfs.data.BackingFile;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.fs.SharedDirectories;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.cache.PassThrough;
@@ -25,11 +24,9 @@ import io.regionfs.fuse.protocol.RequestLayout.Read;
 import io.regionfs.fuse.protocol.RequestLayout.SetAttr;
 import io.regionfs.fuse.protocol.RequestLayout.Write;
 import io.regionfs.model.AttributeChange.Kill;
-import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
-import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -37,19 +34,12 @@ import io.regionfs.posix.Capabilities;
 import io.regionfs.posix.LibC;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Handles requests about open files. {@link #close} closes those that are still open. */
 final class FileHandlers implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(FileHandlers.class);
-  private static final int O_EXCL = 0200;
   private static final int O_APPEND = 02000;
   private static final int SEEK_DATA = 3;
   private static final int SEEK_HOLE = 4;
-  private static final int PERMISSION_BITS = 07777;
-  private static final int STICKY = 01000;
-  private static final int CREATE_ATTEMPTS = 10;
 
   /** The kernel does not keep the pages of larger writes. Twins of them would cost a third copy. */
   private static final int MOST_KEPT_WRITE_BYTES = 64 << 10;
@@ -125,102 +115,13 @@ final class FileHandlers implements AutoCloseable {
         : null;
   }
 
-  /**
-   * @param restartable whether the kernel would repeat the call after ESTALE
-   */
-  void create(Request in, Reply out, boolean restartable) {
-    int flags = in.int32(Create.FLAGS);
-    for (int attempt = 1; ; attempt++) {
-      long mark = caches.mark(in.node());
-      try {
-        send(in, out, in.name(Create.NAME), mark, createNew(in, flags));
-        return;
-      } catch (FsException e) {
-        if (restartable || e.errno() != Errno.ESTALE || attempt == CREATE_ATTEMPTS) {
-          throw e;
-        }
-        if (openExisting(in, out, e)) {
-          return;
-        }
-      }
-    }
-  }
-
-  /**
-   * Answers a CREATE with the file that has the name already. The kernel checks no permission of
-   * it, so this is refused unless the program certainly may open it. In a sticky directory, Linux
-   * may protect programs from files of other users.
-   *
-   * @return false if the name is gone again
-   */
-  private boolean openExisting(Request in, Reply out, FsException refusal) {
-    SharedDirectories rights = fileSystem.sharedDirectories();
-    int flags = in.int32(Create.FLAGS);
-    Attributes found;
-    OpenFile file;
-    try {
-      found = fileSystem.lookup(in.node(), in.name(Create.NAME));
-      if (found.type() == FileType.DIRECTORY) {
-        fileSystem.forgotten(found.inode(), 1); // the kernel does not hear of this lookup
-      }
-      if (rights == null
-          || found.type() != FileType.FILE
-          || !rights.permits(found, in.caller(), RootSquash.wantedBy(flags))
-          || (found.uid() != in.caller().uid()
-              && (fileSystem.attributes(in.node()).mode() & STICKY) != 0)) {
-        throw refusal;
-      }
-      file = fileSystem.open(found.inode(), flags | FileSystem.OPEN_KILLS, in.caller());
-    } catch (FsException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-      return false;
-    }
-    send(in, out, null, KernelCaches.NOT_LEASED, new FileSystem.Created(found, file));
-    return true;
-  }
-
-  private void send(
+  /** Answers CREATE or TMPFILE with an open file. */
+  void sendCreated(
       Request in, Reply out, @Nullable Name name, long mark, FileSystem.Created created) {
     int flags = in.int32(Create.FLAGS) | LibC.O_DIRECT; // there is nothing to cache yet
     Opened opened = opened(created.attributes().inode(), created.file(), flags, in.thread());
     entries.sendCreated(
         out, in.node(), name, mark, created.attributes(), () -> sendOpened(out, Entry.END, opened));
-  }
-
-  /**
-   * Creates a file. Another host may have made the name since the kernel looked it up. Without
-   * O_EXCL this is not an error, but the kernel has not checked the permissions of the file that is
-   * there now. So the answer is ESTALE, which makes the kernel look up the name again.
-   *
-   * <p>With O_EXCL, the kernel must not do that: it would find the name that this request has made,
-   * and tell the program that somebody else has made it. So ESTALE, which only comes after the name
-   * was made, becomes EIO.
-   */
-  private FileSystem.Created createNew(Request in, int flags) {
-    try {
-      int mode = in.int32(Create.MODE) & PERMISSION_BITS;
-      return fileSystem.create(
-          in.node(), in.name(Create.NAME), mode, flags, in.caller(Create.UMASK));
-    } catch (FsException e) {
-      if (e.errno() == Errno.EEXIST && (flags & O_EXCL) == 0) {
-        throw new FsException(Errno.ESTALE, "made by another host meanwhile", e);
-      }
-      if (e.errno() == Errno.ESTALE && (flags & O_EXCL) != 0) {
-        LOG.warn("A file was made and cannot be opened: EIO", e);
-        throw new FsException(Errno.EIO, "made, but cannot be opened", e);
-      }
-      throw e;
-    }
-  }
-
-  /** O_TMPFILE. The request has the layout of CREATE, with a name that has no meaning. */
-  void tmpfile(Request in, Reply out) {
-    int mode = in.int32(Create.MODE) & PERMISSION_BITS;
-    FileSystem.Created created =
-        fileSystem.createUnnamed(in.node(), mode, in.int32(Create.FLAGS), in.caller(Create.UMASK));
-    send(in, out, null, KernelCaches.NOT_LEASED, created);
   }
 
   private boolean sendOpened(Reply out, int at, Opened opened) {
