@@ -131,6 +131,14 @@ def only_writer_in_own_directory():
     assert whole(fd) == b'more text'
 
 
+def streamed():
+    fd = cached(b'text', os.O_RDWR)
+    for at in range(0, 20 << 20, 1 << 20):
+        os.pwrite(fd, b's' * (1 << 20), at)
+    assert whole(fd) == b's' * (16 << 20)
+    assert not is_cached(os.open(here, os.O_RDWR))
+
+
 def stores_after_writes():
     fd = cached(b'a' * 3 * PAGE, os.O_RDWR)
     mapping = mmap.mmap(fd, 0)

@@ -236,7 +236,8 @@ final class FileHandlers implements AutoCloseable {
     }
     out.int64(ReplyLayout.Write.SIZE, length);
     out.send(ReplyLayout.Write.END);
-    if (length > MOST_KEPT_WRITE_BYTES && wentThroughPages(opened, flags)) {
+    if (length > MOST_KEPT_WRITE_BYTES && opened.cache != null && wentThroughPages(opened, flags)) {
+      opened.cache.streamed(length);
       opened.file.dropPages(offset, length); // nobody waits for this thread any more
     }
   }

@@ -73,6 +73,12 @@ class PageCacheIT extends SharedCluster {
     run("copied_at_home");
   }
 
+  @Order(1)
+  @Test
+  void aFileThatIsOverwrittenInLargePiecesIsOpenedDirectlyNextTime() throws Exception {
+    run("streamed");
+  }
+
   @Order(2)
   @Test
   void aLostHomeIsNoticedAlthoughItsFileIsCached() throws Exception {

@@ -3,6 +3,7 @@ package io.regionfs.fuse.cache;
 import io.regionfs.model.InodeId;
 import java.util.Collection;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLongArray;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,7 +14,21 @@ final class CachedFiles {
   /** As many as the node has leases for: one for every 8 KiB of a small heap. */
   private static final long MOST = Math.min(200_000, Runtime.getRuntime().maxMemory() >> 13);
 
+  private static final int MOST_STREAMED = 1024;
+
   private final ConcurrentHashMap<InodeId, CachedFile> files = new ConcurrentHashMap<>();
+
+  /** Files that were overwritten in large pieces. The last bits of a number are its index. */
+  private final AtomicLongArray streamed = new AtomicLongArray(MOST_STREAMED);
+
+  /** The file was overwritten in large pieces, for which the page cache only costs a copy. */
+  void streamed(InodeId inode) {
+    streamed.set(Math.floorMod(inode.value(), MOST_STREAMED), inode.value());
+  }
+
+  boolean wasStreamed(InodeId inode) {
+    return streamed.get(Math.floorMod(inode.value(), MOST_STREAMED)) == inode.value();
+  }
 
   @Nullable CachedFile find(InodeId inode) {
     return files.get(inode);

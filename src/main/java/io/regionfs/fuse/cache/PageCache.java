@@ -38,6 +38,7 @@ public final class PageCache {
   private static final int O_WRONLY = 1;
   private static final int O_TRUNC = 01000;
   private static final long NO_GENERATION = -1;
+  private static final long STREAMED_BYTES = 16 << 20;
 
   /** How often pages are read again because the file was truncated meanwhile. */
   private static final int MOST_READS = 8;
@@ -98,7 +99,7 @@ public final class PageCache {
     // Cached writes are split at pages, so appends stay direct.
     boolean direct = (flags & (LibC.O_DIRECT | LibC.O_APPEND | O_TRUNC | O_WRONLY)) != 0;
     try {
-      descriptor.begin(direct);
+      descriptor.begin(direct || (write && files.wasStreamed(inode)));
     } catch (RuntimeException e) {
       descriptor.close();
       throw e;
@@ -114,6 +115,7 @@ public final class PageCache {
     private boolean reader;
     private boolean cached;
     private boolean keepsPages;
+    private final LongAdder streamedBytes = new LongAdder();
 
     /** The generation in which the kernel drops all pages to finish the open. */
     private volatile long droppedIn = NO_GENERATION;
@@ -243,6 +245,14 @@ public final class PageCache {
     public void dropLater() {
       if (cached) {
         unleased.willRead(state);
+      }
+    }
+
+    /** Counts a large cached write. After many, the file's next opens for writing are direct. */
+    public void streamed(int bytes) {
+      streamedBytes.add(bytes);
+      if (streamedBytes.sum() >= STREAMED_BYTES) {
+        files.streamed(state.inode);
       }
     }
 
