@@ -84,7 +84,11 @@ class ReplicatedClusterIT extends SharedCluster {
   }
 
   private String leader() throws IOException, InterruptedException {
-    return cluster.cluster("leader").succeeded().out().strip();
+    Shell.Result found = cluster.cluster("leader");
+    if (found.err().contains("has no leader")) {
+      throw new TimedOut("waited too long: a leader");
+    }
+    return found.succeeded().out().strip();
   }
 
   /** Something that happens to the leader, and how it ends. */
