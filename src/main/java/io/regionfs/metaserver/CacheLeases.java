@@ -462,7 +462,9 @@ final class CacheLeases implements AutoCloseable {
   /** The node has joined in this term, and dropped its whole cache before. */
   void joined(int node) {
     recalls.joined(node, now());
-    endedHomes.add(node);
+    if (replica.<Boolean>read(names -> names.inodes().countAtHome(node) > 0)) {
+      endedHomes.add(node);
+    }
   }
 
   /**

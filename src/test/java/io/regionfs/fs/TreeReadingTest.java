@@ -11,6 +11,7 @@ import io.regionfs.model.AttributeChange.TimeChange;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.testing.TimedOut;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -45,7 +46,9 @@ class TreeReadingTest {
   private static void await(BooleanSupplier condition) {
     long end = System.nanoTime() + Duration.ofMinutes(1).toNanos();
     while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - end).as("waited too long").isNegative();
+      if (System.nanoTime() - end > 0) {
+        throw new TimedOut("waited too long");
+      }
       LockSupport.parkNanos(1_000_000);
     }
   }

@@ -406,7 +406,7 @@ public final class Inodes {
   }
 
   /** The number of inodes whose home is this node. */
-  int countAtHome(int node) {
+  public int countAtHome(int node) {
     return countByHome.getOrDefault(node, 0);
   }
 
