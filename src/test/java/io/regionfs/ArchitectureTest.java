@@ -1,5 +1,7 @@
 package io.regionfs;
 
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noFields;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
@@ -28,7 +30,9 @@ class ArchitectureTest {
           "fuse",
           "fs",
           "data",
-          "region",
+          "dataserver",
+          "replication",
+          "store",
           "delegation",
           "metaserver",
           "meta",
@@ -39,6 +43,9 @@ class ArchitectureTest {
           "posix",
           "proto",
           "model");
+
+  private static final Set<String> BELOW_STORE =
+      Set.of("data", "meta", "verbs", "rpc", "proto", "posix", "model");
 
   /** Every package may import it. */
   private static final String THREADS = "threads";
@@ -61,7 +68,9 @@ class ArchitectureTest {
           Map.entry("metaserver", Set.of("auth", "meta", "rpc", "proto", "model")),
           Map.entry("delegation", Set.of("metaserver", "meta", "proto", "model")),
           Map.entry("data", Set.of("verbs", "meta", "rpc", "proto", "posix", "model")),
-          Map.entry("region", Set.of("data", "meta", "verbs", "rpc", "proto", "posix", "model")),
+          Map.entry("store", with(with(BELOW_STORE, "replication"), "dataserver")),
+          Map.entry("replication", with(with(BELOW_STORE, "store"), "dataserver")),
+          Map.entry("dataserver", with(with(BELOW_STORE, "store"), "replication")),
           Map.entry("fs", Set.of("meta", "data", "posix", "model")),
           Map.entry("fuse", Set.of("fs", "data", "posix", "model")),
           Map.entry(
@@ -125,7 +134,15 @@ class ArchitectureTest {
 
   @Test
   void packagesHaveNoCycles() {
-    slices().matching("io.regionfs.(**)").should().beFreeOfCycles().check(CLASSES);
+    slices()
+        .matching("io.regionfs.(**)")
+        .should()
+        .beFreeOfCycles()
+        .ignoreDependency(
+            resideInAPackage("..store"),
+            resideInAnyPackage("..store.passthrough", "..replication", "..dataserver"))
+        .ignoreDependency(resideInAPackage("..replication"), resideInAPackage("..dataserver"))
+        .check(CLASSES);
   }
 
   @Test

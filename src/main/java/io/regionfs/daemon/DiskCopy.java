@@ -5,10 +5,10 @@ import io.regionfs.posix.HugePages;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ServiceNotification;
 import io.regionfs.posix.ShellWords;
-import io.regionfs.region.CopyHeader;
-import io.regionfs.region.LentMemoryOptions;
-import io.regionfs.region.MemoryCopy;
-import io.regionfs.region.MemoryDirectory;
+import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.checkpoint.Checkpoint;
+import io.regionfs.store.checkpoint.CheckpointHeader;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.Files;
@@ -85,9 +85,9 @@ public final class DiskCopy implements AutoCloseable {
     if (directory == null || !Files.isDirectory(directory)) {
       return;
     }
-    MemoryCopy copy = new MemoryCopy(directory);
+    Checkpoint copy = new Checkpoint(directory);
     try {
-      for (CopyHeader header : new CopyHeader[] {copy.header(), copy.unfinished()}) {
+      for (CheckpointHeader header : new CheckpointHeader[] {copy.header(), copy.unfinished()}) {
         if (header != null && header.node() != state.key()) {
           throw new CommandException(
               directory
@@ -103,7 +103,7 @@ public final class DiskCopy implements AutoCloseable {
     }
   }
 
-  private CommandException unusable(MemoryCopy copy, IOException cause) {
+  private CommandException unusable(Checkpoint copy, IOException cause) {
     Path file = node.stateDirectory().resolve(DiskCopyNote.FILE);
     return new CommandException(
         Directories.explain(cause)
@@ -120,10 +120,10 @@ public final class DiskCopy implements AutoCloseable {
       return;
     }
     Path place = directory == null ? last.directory() : directory;
-    MemoryCopy copy = new MemoryCopy(place);
-    CopyHeader header = copy.header();
+    Checkpoint copy = new Checkpoint(place);
+    CheckpointHeader header = copy.header();
     if (header == null || header.id() != last.copy()) {
-      CopyHeader begun = copy.unfinished();
+      CheckpointHeader begun = copy.unfinished();
       if (begun != null && begun.id() == last.copy()) {
         LOG.warn("{} was not finished when the host stopped", copy.file());
         last.remove(node.stateDirectory());
@@ -133,7 +133,7 @@ public final class DiskCopy implements AutoCloseable {
       throw unusable(
           copy,
           new IOException(
-              new MemoryCopy(last.directory()).file()
+              new Checkpoint(last.directory()).file()
                   + " is missing, which has the memory of this node's files (is its disk"
                   + " mounted?)"));
     }
@@ -162,7 +162,7 @@ public final class DiskCopy implements AutoCloseable {
     return false;
   }
 
-  private void read(MemoryCopy copy, CopyHeader header, Path base, RunningMounts running)
+  private void read(Checkpoint copy, CheckpointHeader header, Path base, RunningMounts running)
       throws IOException, InterruptedException {
     LentDirectory.checkPlace(node);
     long budget = budget(copy.file(), header.memoryBytes(), base, running);
@@ -239,9 +239,10 @@ public final class DiskCopy implements AutoCloseable {
       return;
     }
     Directories.makePrivate(directory);
-    MemoryCopy copy = new MemoryCopy(directory);
+    Checkpoint copy = new Checkpoint(directory);
     try {
-      CopyHeader begun = copy.unfinished(); // its number may still tell that it is not finished
+      CheckpointHeader begun =
+          copy.unfinished(); // its number may still tell that it is not finished
       copy.claim(begun == null ? header(0) : begun);
     } catch (IOException e) {
       throw new CommandException(
@@ -250,10 +251,10 @@ public final class DiskCopy implements AutoCloseable {
     }
   }
 
-  private CopyHeader header(long id) throws IOException {
+  private CheckpointHeader header(long id) throws IOException {
     String owner =
         "with the state directory " + node.stateDirectory() + " on " + Addresses.hostName();
-    return CopyHeader.begin(id, state.key(), owner, cluster);
+    return CheckpointHeader.begin(id, state.key(), owner, cluster);
   }
 
   /** Tells the user if the directory is no disk; empty: it may be one. */
@@ -276,12 +277,12 @@ public final class DiskCopy implements AutoCloseable {
     if (directory != null) {
       note = new DiskCopyNote(directory, 0);
       note.write(node.stateDirectory());
-      delete(new MemoryCopy(directory), state.key());
+      delete(new Checkpoint(directory), state.key());
     } else if (last != null) {
       last.remove(node.stateDirectory());
     }
     if (last != null && !last.directory().equals(directory)) {
-      delete(new MemoryCopy(last.directory()), state.key());
+      delete(new Checkpoint(last.directory()), state.key());
     }
     cluster = clusterId;
     memory = lent;
@@ -304,7 +305,7 @@ public final class DiskCopy implements AutoCloseable {
     }
     memory = null;
     if (!LentFiles.isComplete(lent.directory())) {
-      delete(new MemoryCopy(directory), state.key()); // no files are left
+      delete(new Checkpoint(directory), state.key()); // no files are left
       Files.deleteIfExists(node.stateDirectory().resolve(DiskCopyNote.FILE));
       LongWork.end(node.stateDirectory());
       return;
@@ -335,8 +336,8 @@ public final class DiskCopy implements AutoCloseable {
       throw new IOException(
           "it takes " + Sizes.format(bytes) + ", and " + Sizes.format(free) + " are free");
     }
-    MemoryCopy copy = new MemoryCopy(place);
-    CopyHeader header = header(newId());
+    Checkpoint copy = new Checkpoint(place);
+    CheckpointHeader header = header(newId());
     copy.claim(header);
     new DiskCopyNote(place, header.id()).write(node.stateDirectory());
     copy.write(header, lent.directory(), lent.files(), reports);
@@ -415,7 +416,7 @@ public final class DiskCopy implements AutoCloseable {
     }
     note.remove(stateDirectory);
     boolean there =
-        delete(new MemoryCopy(note.directory()), identity == null ? null : identity.key());
+        delete(new Checkpoint(note.directory()), identity == null ? null : identity.key());
     return there ? note.directory() : null;
   }
 
@@ -425,15 +426,15 @@ public final class DiskCopy implements AutoCloseable {
    * @param key of the node; null: of any
    * @return whether there was a finished copy
    */
-  private static boolean delete(MemoryCopy copy, @Nullable Long key) {
+  private static boolean delete(Checkpoint copy, @Nullable Long key) {
     boolean there = false;
     try {
-      CopyHeader finished = copy.header();
+      CheckpointHeader finished = copy.header();
       there = finished != null && (key == null || finished.node() == key);
       if (there) {
         copy.deleteFinished();
       }
-      CopyHeader unfinished = copy.unfinished();
+      CheckpointHeader unfinished = copy.unfinished();
       if (unfinished != null && (key == null || unfinished.node() == key)) {
         copy.deleteUnfinished();
       }
@@ -444,7 +445,7 @@ public final class DiskCopy implements AutoCloseable {
   }
 
   /** Says once a second how far the work is. */
-  private final class Reports implements MemoryCopy.Listener {
+  private final class Reports implements Checkpoint.Listener {
     private final String work;
     private final long all;
     private long last = System.nanoTime() - REPORT_NANOS;

@@ -1,6 +1,6 @@
 package io.regionfs.daemon;
 
-import io.regionfs.region.LentMemoryOptions;
+import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;

@@ -9,7 +9,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.FileGroups;
-import io.regionfs.region.FileHomes;
+import io.regionfs.replication.FileHomes;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;

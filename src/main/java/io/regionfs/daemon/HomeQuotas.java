@@ -3,7 +3,7 @@ package io.regionfs.daemon;
 import io.regionfs.meta.AllowanceService;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.InodeId;
-import io.regionfs.region.LentMemory;
+import io.regionfs.store.LentMemory;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.ObjLongConsumer;

@@ -1,7 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.posix.MountTable;
-import io.regionfs.region.MemoryDirectory;
+import io.regionfs.store.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;

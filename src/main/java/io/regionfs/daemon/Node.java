@@ -14,6 +14,7 @@ import io.regionfs.data.RemoteOptions;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.RoutedRegions;
 import io.regionfs.data.WriteLeases;
+import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.delegation.JournalReplay;
 import io.regionfs.delegation.LocalDirectories;
 import io.regionfs.fs.FsOptions;
@@ -34,14 +35,13 @@ import io.regionfs.model.NodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Processes;
 import io.regionfs.proto.Origin;
-import io.regionfs.region.CopyKeeper;
-import io.regionfs.region.FileHomes;
-import io.regionfs.region.HomeHandler;
-import io.regionfs.region.LentMemory;
-import io.regionfs.region.LentStatus;
-import io.regionfs.region.MemoryDirectory;
-import io.regionfs.region.RegionMoves;
+import io.regionfs.replication.FileHomes;
+import io.regionfs.replication.RegionMoves;
+import io.regionfs.replication.Replicator;
 import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentStatus;
+import io.regionfs.store.MemoryDirectory;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.disni.FabricSelection;
@@ -210,7 +210,7 @@ public final class Node implements ServingProcess {
             "regions of copies",
             new RemoteRegions(
                 metadata, fabric, transport, new RemoteOptions(COPY_TIMEOUT, COPY_TIMEOUT)));
-    lifetimes.add("copies", new CopyKeeper(lent, copies, homes));
+    lifetimes.add("copies", new Replicator(lent, copies, homes));
     lent.settleMoves(homes);
     lifetimes.add("membership", joined);
     // The service has to know a file that has copies.

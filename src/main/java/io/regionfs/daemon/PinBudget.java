@@ -1,6 +1,6 @@
 package io.regionfs.daemon;
 
-import io.regionfs.region.LentMemoryOptions;
+import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.MemoryLock;
 import io.regionfs.verbs.disni.Pinning;

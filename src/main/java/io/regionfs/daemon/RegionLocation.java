@@ -2,7 +2,7 @@ package io.regionfs.daemon;
 
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.OwnTmpfs;
-import io.regionfs.region.MemoryDirectory;
+import io.regionfs.store.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,14 +2,14 @@ package io.regionfs.daemon;
 
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
+import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.fuse.FuseMount;
 import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.meta.Membership;
-import io.regionfs.region.CopyKeeper;
-import io.regionfs.region.CopyRepairs;
-import io.regionfs.region.HomeHandler;
-import io.regionfs.region.LentMemory;
-import io.regionfs.region.LentStatus;
+import io.regionfs.replication.PendingResyncs;
+import io.regionfs.replication.Replicator;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentStatus;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -111,8 +111,8 @@ final class StatusReport {
   }
 
   private Map<String, @Nullable Object> copies() {
-    CopyKeeper keeper = lent.keeper();
-    CopyRepairs repairs = keeper.repairs();
+    Replicator keeper = lent.keeper();
+    PendingResyncs repairs = keeper.repairs();
     Map<String, @Nullable Object> copies = new LinkedHashMap<>();
     copies.put("held", keeper.heldCopyCount());
     copies.put("copiedFiles", keeper.copiedRegionCount());

@@ -32,7 +32,7 @@ final class RemoteAppender {
   long append(int length, Local local, long id) {
     if (length <= MAX_INLINE_BYTES) {
       Append append =
-          Append.newBuilder().setData(DelegatedWriter.copyOf(local, length)).setId(id).build();
+          Append.newBuilder().setData(ForwardedWriter.copyOf(local, length)).setId(id).build();
       HomeReply reply = region.untilAnswered(HomeCall.newBuilder().setAppend(append), length);
       region.transfers().traffic().calls().written(length);
       return reply.getAppend().getOffset();
@@ -67,7 +67,7 @@ final class RemoteAppender {
   private long appendStaged(int length, Local local, long id) {
     while (true) {
       Store staged =
-          region.untilDone(transfer -> DelegatedWriter.stageAppend(transfer, length, local));
+          region.untilDone(transfer -> ForwardedWriter.stageAppend(transfer, length, local));
       try {
         HomeReply reply =
             region.untilAnswered(

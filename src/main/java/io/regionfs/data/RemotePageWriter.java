@@ -49,7 +49,7 @@ final class RemotePageWriter {
       return word;
     }
     if (transfer.region().isWrittenByHome()) {
-      DelegatedWriter.overwrite(transfer, offset, runs, local);
+      ForwardedWriter.overwrite(transfer, offset, runs, local);
       return word;
     }
     ExposureMap map = writer.writable(transfer, from, end, end);

@@ -367,7 +367,7 @@ final class RemoteRegion implements Region {
   void noteStored(HomeReply reply) {
     RemoteRegionState at = state;
     if (at != null) {
-      DelegatedWriter.note(at, reply);
+      ForwardedWriter.note(at, reply);
     }
   }
 

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * in place by then, because on iWARP a write completes earlier.
  *
  * <p>In a direct region, this host writes one-sided only within the size. If a write would move the
- * end, the home carries it out ({@link DelegatedWriter}). The home also carries out all writes to a
+ * end, the home carries it out ({@link ForwardedWriter}). The home also carries out all writes to a
  * region of which other hosts have copies.
  */
 final class RemoteWriter {
@@ -155,7 +155,7 @@ final class RemoteWriter {
     long word = known;
     boolean moves = Slot.isDirect(word) && end > Slot.sizeOf(word);
     if (moves || transfer.region().isWrittenByHome()) {
-      DelegatedWriter.write(transfer, offset, length, local);
+      ForwardedWriter.write(transfer, offset, length, local);
       return DONE;
     }
     ExposureMap map = writable(transfer, offset, end, wantedEnd(word, offset, length));

@@ -108,7 +108,7 @@ final class StripedRegion implements Region {
 
   /** Does something with each stripe of a range: at all hosts at the same time if that pays. */
   private void forStripes(long offset, long end, Piece piece) {
-    if (end - offset < AtOnce.LEAST_BYTES || end <= stripeEnd(offset, end)) {
+    if (end - offset < FanOut.LEAST_BYTES || end <= stripeEnd(offset, end)) {
       forStripesOf(null, offset, end, piece);
       return;
     }
@@ -118,7 +118,7 @@ final class StripedRegion implements Region {
       Region part = partAt(offset + i * stripeBytes);
       works.add(() -> forStripesOf(part, offset, end, piece));
     }
-    AtOnce.run(works);
+    FanOut.run(works);
   }
 
   /**

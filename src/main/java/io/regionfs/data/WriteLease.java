@@ -109,10 +109,10 @@ final class WriteLease {
   private boolean writeAll(long offset, int length, LeasedWrite change) {
     complete = false;
     try {
-      boolean large = length >= AtOnce.LEAST_BYTES;
+      boolean large = length >= FanOut.LEAST_BYTES;
       if (large || !exclusive || !writeTogether(offset, length, change)) {
         if (large && copies.size() > 1) {
-          AtOnce.run(copies.stream().map(copy -> (Runnable) () -> change.at(copy)).toList());
+          FanOut.run(copies.stream().map(copy -> (Runnable) () -> change.at(copy)).toList());
         } else {
           copies.forEach(change::at);
         }

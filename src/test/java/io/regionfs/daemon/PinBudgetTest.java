@@ -2,7 +2,7 @@ package io.regionfs.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.region.LentMemoryOptions;
+import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.MemoryLock;

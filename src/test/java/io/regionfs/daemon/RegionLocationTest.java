@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.posix.HugePages;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.OwnTmpfs;
-import io.regionfs.region.MemoryDirectory;
+import io.regionfs.store.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

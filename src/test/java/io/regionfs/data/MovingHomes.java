@@ -2,6 +2,7 @@ package io.regionfs.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
@@ -22,17 +23,16 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
-import io.regionfs.region.CopyKeeper;
-import io.regionfs.region.FileHomes;
-import io.regionfs.region.HomeHandler;
-import io.regionfs.region.LentMemory;
-import io.regionfs.region.LentMemoryOptions;
-import io.regionfs.region.MemoryDirectory;
-import io.regionfs.region.RegionMoves;
+import io.regionfs.replication.FileHomes;
+import io.regionfs.replication.RegionMoves;
+import io.regionfs.replication.Replicator;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.MemoryDirectory;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
@@ -111,7 +111,7 @@ final class MovingHomes implements AutoCloseable {
     private RpcServer server;
     private FabricListener listener;
     private RemoteRegions copies;
-    private CopyKeeper keeper;
+    private Replicator keeper;
     private volatile boolean alive;
     private final AtomicInteger lostLeases = new AtomicInteger();
 
@@ -135,7 +135,7 @@ final class MovingHomes implements AutoCloseable {
               remote::newBuffer);
       FileHomes service = new Service(id);
       copies = new RemoteRegions(metadata(), fabric, transport, COPY_OPTIONS);
-      keeper = new CopyKeeper(memory, copies, service);
+      keeper = new Replicator(memory, copies, service);
       memory.settleMoves(service);
       moves = new RegionMoves(memory, remote, service);
       handler = new HomeHandler(memory, remote, moves, leases);
@@ -484,7 +484,7 @@ final class MovingHomes implements AutoCloseable {
     home(id).alive = true;
   }
 
-  CopyKeeper keeper(NodeId id) {
+  Replicator keeper(NodeId id) {
     return home(id).keeper;
   }
 

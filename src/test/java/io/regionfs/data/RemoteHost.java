@@ -1,17 +1,17 @@
 package io.regionfs.data;
 
+import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Copies;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.region.HomeHandler;
-import io.regionfs.region.LentMemory;
-import io.regionfs.region.LentMemoryOptions;
-import io.regionfs.region.MemoryDirectory;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.MemoryDirectory;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;

@@ -90,7 +90,7 @@ class WriteLeaseTest {
     InodeId inode = new InodeId(INODE.value() + 1);
     homes.make(inode, 3);
     Regions regions = homes.regionsAt(writer);
-    byte[] large = new byte[AtOnce.LEAST_BYTES];
+    byte[] large = new byte[FanOut.LEAST_BYTES];
     try (RegionBytes bytes = new RegionBytes(regions);
         Region region = regions.open(inode, ONE, false)) {
       for (int i = 0; i < 40; i++) {

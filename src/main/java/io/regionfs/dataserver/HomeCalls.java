@@ -1,0 +1,478 @@
+package io.regionfs.dataserver;
+
+import io.regionfs.data.OffsetChecks;
+import io.regionfs.data.PageRuns;
+import io.regionfs.data.Regions;
+import io.regionfs.data.WriteLeases;
+import io.regionfs.meta.Messages;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.posix.Memory;
+import io.regionfs.proto.AdoptCopy;
+import io.regionfs.proto.Allocate;
+import io.regionfs.proto.AllocateMode;
+import io.regionfs.proto.Append;
+import io.regionfs.proto.CommitAppend;
+import io.regionfs.proto.Expose;
+import io.regionfs.proto.Grow;
+import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.InodeList;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Store;
+import io.regionfs.proto.TakeWriteLease;
+import io.regionfs.replication.RegionMoves;
+import io.regionfs.store.AppendLock;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentRegion;
+import io.regionfs.store.MappedChunk;
+import io.regionfs.store.MemoryBytes;
+import io.regionfs.store.MemorySource;
+import io.regionfs.store.RegionChanges;
+import io.regionfs.store.Staging;
+import io.regionfs.store.Wanted;
+import io.regionfs.verbs.Access;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Carries out the calls of other hosts. Failures are {@link FsException}. */
+final class HomeCalls {
+  private static final int MOST_REMAINING = 1000;
+
+  private final LentMemory memory;
+  private final RangeCopies copies;
+  private final @Nullable RegionMoves moves;
+  private final @Nullable WriteLeases leases;
+
+  /**
+   * @param others the regions of other homes; the caller closes them
+   * @param moves null: regions stay where they are
+   * @param leases that other homes have given this host; null: it takes none
+   */
+  HomeCalls(
+      LentMemory memory,
+      Regions others,
+      @Nullable RegionMoves moves,
+      @Nullable WriteLeases leases) {
+    this.moves = moves;
+    this.leases = leases;
+    this.memory = memory;
+    this.copies = new RangeCopies(memory, others);
+  }
+
+  /**
+   * Whether the transport's thread can carry out the call, because it makes no slow system call and
+   * holds no lock for long.
+   */
+  boolean isQuick(HomeCall call) {
+    return switch (call.getCallCase()) {
+      case STAT -> !call.getMaybeUnwritten();
+      case DESCRIBE -> true;
+      case SET_TIMES -> call.getCopy() != 0 || !memory.hasCopies(new InodeId(call.getInode()));
+      case ATTACH ->
+          !memory.sharesSizesByDevice()
+              && call.getCopy() == 0
+              && memory.findOrNull(new InodeId(call.getInode())) != null;
+      case GROW -> call.getWriteLease() == 0 && !memory.sharesSizesByDevice();
+      default -> false;
+    };
+  }
+
+  /** Whether other hosts have copies of the region, so that a change of it waits for them. */
+  boolean hasCopies(HomeCall call) {
+    return memory.hasCopies(new InodeId(call.getInode()));
+  }
+
+  /** Whether a host that may not change anything may make this call. */
+  private static boolean isReading(HomeCall call) {
+    return switch (call.getCallCase()) {
+      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, FIND_MISSING -> true;
+      case EXPOSE -> !call.getExpose().getWrite();
+      default -> false;
+    };
+  }
+
+  /**
+   * @param caller the calling host, if it says who it is
+   * @param access the most that its keys may permit
+   */
+  Reply answer(HomeCall call, NodeId caller, Access access) {
+    boolean readOnly = access != Access.REMOTE_WRITE;
+    if (readOnly && !isReading(call)) {
+      throw new FsException(Errno.EROFS, "the calling host is a read-only host");
+    }
+    InodeId inode = new InodeId(call.getInode());
+    switch (call.getCallCase()) {
+      case ATTACH -> {
+        boolean mayBeNew = call.getAttach().getMayBeNew();
+        LentRegion region = mayBeNew ? memory.findOrMake(inode) : find(call);
+        boolean swaps = !readOnly && region.lentSlot().attach(call.getAttach().getHasAtomics());
+        return HomeReplies.attached(
+            region, inode, memory.slotPlace(region, access), swaps, memory.generation());
+      }
+      case DROP -> {
+        memory.drop(inode);
+        return HomeReplies.DONE;
+      }
+      case CHECK_ALLOWANCES -> {
+        return HomeReplies.checked(memory.checkAllowances(call.getCheckAllowances().getRepair()));
+      }
+      case FIND_MISSING -> {
+        return findMissing(call);
+      }
+      case REPORT_LOST -> {
+        memory.keeper().lostAt(new NodeId(call.getSender()), inodes(call.getReportLost()));
+        return HomeReplies.DONE;
+      }
+      case STAT -> {
+        return call.getMaybeUnwritten() && memory.wasNeverWritten(inode)
+            ? HomeReplies.UNWRITTEN
+            : HomeReplies.stat(find(call), inode);
+      }
+      case READ_FILES -> {
+        return HomeReplies.files(
+            memory.smallFiles().answer(call.getReadFiles(), access, memory::findOrNull));
+      }
+      case EXPOSE -> {
+        return expose(find(call), call, caller, access);
+      }
+      case TAKE_WRITE_LEASE -> {
+        TakeWriteLease ask = call.getTakeWriteLease();
+        return HomeReplies.writeLease(
+            find(call).changes().lend(new NodeId(ask.getNode()), ask.getNumber()));
+      }
+      case RETURN_WRITE_LEASE -> {
+        find(call).changes().returned(call.getReturnWriteLease());
+        return HomeReplies.DONE;
+      }
+      case RECALL_WRITE_LEASE -> {
+        return HomeReplies.writeLeaseEnd(leases().recall(call.getRecallWriteLease()));
+      }
+      case RENUMBER_COPY -> {
+        memory.heldCopies().renumber(inode, call.getCopy(), call.getRenumberCopy());
+        return HomeReplies.DONE;
+      }
+      case ADOPT_COPY -> {
+        return adoptCopy(inode, call.getCopy(), call.getAdoptCopy());
+      }
+      case KEEP_COPIES -> {
+        memory.keepCopies(inode, NodeId.NONE, call.getKeepCopies());
+        return HomeReplies.DONE;
+      }
+      case MAKE_COPY -> {
+        memory.makeCopy(inode, call.getCopy(), new NodeId(call.getMakeCopy()));
+        return HomeReplies.DONE;
+      }
+      case CHECK_COPIES -> {
+        return HomeReplies.compared(memory.compareCopies(inode, call.getCheckCopies()));
+      }
+      case REPLACE_LOST -> {
+        memory.replaceLost(inode, NodeId.NONE);
+        return HomeReplies.DONE;
+      }
+      case DROP_COPY -> {
+        memory.heldCopies().drop(inode, call.getCopy());
+        return HomeReplies.DONE;
+      }
+      case TAKE_NO_FILES -> {
+        memory.takeNoFiles(call.getTakeNoFiles());
+        return HomeReplies.remaining(memory.someFiles(MOST_REMAINING));
+      }
+      case TAKE_OVER -> {
+        return moves().takeOver(inode, call.getTakeOver());
+      }
+      case HAND_OVER -> {
+        return moves().handOver(inode, call.getHandOver());
+      }
+      default -> {
+        return answer(call, inode, find(call));
+      }
+    }
+  }
+
+  private static List<InodeId> inodes(InodeList list) {
+    return list.getInodesList().stream().map(InodeId::new).toList();
+  }
+
+  private Reply findMissing(HomeCall call) {
+    List<Long> missing = new ArrayList<>();
+    List<Long> unusedCopies = new ArrayList<>();
+    NodeId sender = new NodeId(call.getSender());
+    for (InodeId inode : inodes(call.getFindMissing())) {
+      if (memory.isMissing(inode)) {
+        if (!(call.getMaybeUnwritten() && memory.wasNeverWritten(inode))) {
+          missing.add(inode.value());
+        }
+      } else if (!sender.equals(NodeId.NONE) && !memory.keeper().mayUseCopyAt(sender, inode)) {
+        unusedCopies.add(inode.value());
+      }
+    }
+    return HomeReplies.missing(missing, unusedCopies);
+  }
+
+  private Reply adoptCopy(InodeId inode, long number, AdoptCopy ask) {
+    OffsetChecks.checkSize(ask.getSize());
+    NodeId home = new NodeId(ask.getHome());
+    memory.keeper().requireHome(inode, home);
+    return HomeReplies.adopted(memory.heldCopies().adopt(inode, number, home, ask.getSize()));
+  }
+
+  /** The region, or the copy of it that the call names. */
+  private LentRegion find(HomeCall call) {
+    InodeId inode = new InodeId(call.getInode());
+    return call.getCopy() == 0
+        ? memory.find(inode)
+        : memory.heldCopies().find(inode, call.getCopy());
+  }
+
+  private WriteLeases leases() {
+    if (leases == null) {
+      throw new FsException(Errno.EOPNOTSUPP, "this host takes no write leases");
+    }
+    return leases;
+  }
+
+  private RegionMoves moves() {
+    if (moves == null) {
+      throw new FsException(Errno.EOPNOTSUPP, "regions do not move here");
+    }
+    return moves;
+  }
+
+  private Reply answer(HomeCall call, InodeId inode, LentRegion region) {
+    switch (call.getCallCase()) {
+      case TRUNCATE -> {
+        OffsetChecks.checkSize(call.getTruncate().getSize());
+        if (call.getTruncate().getExtend()) {
+          region.changes().extend(call.getTruncate().getSize());
+        } else {
+          region.changes().truncate(call.getTruncate().getSize());
+        }
+      }
+      case ALLOCATE -> allocate(region, call.getAllocate());
+      case SET_TIMES ->
+          region.changes().setModified(Messages.instant(call.getSetTimes().getMtime()));
+      case TRIM -> region.shape().trim();
+      case GROW -> {
+        OffsetChecks.checkSize(call.getGrow().getSize());
+        if (call.getGrow().getRegion() != 0 && call.getGrow().getRegion() != region.id()) {
+          throw new FsException(Errno.EAGAIN, "the region has moved since it was written");
+        }
+        return HomeReplies.sizeWord(grow(region, call.getGrow(), call.getWriteLease()));
+      }
+      case CHANGE_WORD -> {
+        return HomeReplies.oldWord(region.changes().changeWord(call.getChangeWord()));
+      }
+      case SEEK -> {
+        long offset = call.getSeek().getOffset();
+        OffsetChecks.checkOffset(offset);
+        return HomeReplies.offset(region.seek(offset, call.getSeek().getHole()));
+      }
+      case DESCRIBE -> {
+        return HomeReplies.report(region, memory.generation());
+      }
+      case APPEND -> {
+        return append(region, call.getAppend());
+      }
+      case RESERVE_APPEND -> {
+        return reserve(region, call.getReserveAppend());
+      }
+      case STAGE -> {
+        return HomeReplies.staged(memory.staging().take(call.getStage()));
+      }
+      case STORE -> {
+        return store(region, call.getStore());
+      }
+      case COPY_FROM -> {
+        return HomeReplies.offset(copies.copy(region, call.getCopyFrom()));
+      }
+      case COPY_FROM_HOME -> {
+        return HomeReplies.offset(copies.copyFromHome(region, call.getCopyFromHome()));
+      }
+      case COMMIT_APPEND -> commit(region, call.getCommitAppend());
+      default -> throw new FsException(Errno.EOPNOTSUPP, "a call that this home does not know");
+    }
+    return HomeReplies.stat(region, inode);
+  }
+
+  private static long grow(LentRegion region, Grow ask, long writeLease) {
+    Supplier<Long> grow = () -> region.lentSlot().grow(ask.getEpoch(), ask.getSize());
+    return writeLease == 0 ? grow.get() : region.changes().callOfWriter(writeLease, grow);
+  }
+
+  private static Reply expose(LentRegion region, HomeCall call, NodeId caller, Access access) {
+    Expose ask = call.getExpose();
+    OffsetChecks.checkAllocation(ask.getOffset(), ask.getLength());
+    region.changes().requireHome();
+    if (call.getWriteLease() != 0) {
+      return region
+          .changes()
+          .callOfWriter(call.getWriteLease(), () -> exposed(region, ask, access));
+    }
+    if (ask.getWrite() && region.changes().copies() != null) {
+      if (!ask.getKnowsCopies()) {
+        throw new FsException(
+            Errno.EOPNOTSUPP, "the file has copies: upgrade RegionFS on the calling host first");
+      }
+      return HomeReplies.writtenHere(region);
+    }
+    Reply reply = exposed(region, ask, access);
+    if (!ask.getWrite()) {
+      region.changes().exposedTo(caller);
+    }
+    return reply;
+  }
+
+  private static Reply exposed(LentRegion region, Expose ask, Access access) {
+    long length = Math.min(ask.getLength(), LentRegion.MAX_EXPOSURES * MappedChunk.BYTES);
+    Wanted wanted = Wanted.of(ask.getWrite(), access);
+    return HomeReplies.exposed(region, region.expose(ask.getOffset(), length, wanted));
+  }
+
+  private static void allocate(LentRegion region, Allocate ask) {
+    OffsetChecks.checkAllocation(ask.getOffset(), ask.getLength());
+    region.changes().allocate(mode(ask.getMode()), ask.getOffset(), ask.getLength());
+  }
+
+  private static FallocateMode mode(AllocateMode mode) {
+    return switch (mode) {
+      case ALLOCATE_MODE_ALLOCATE -> FallocateMode.ALLOCATE;
+      case ALLOCATE_MODE_ALLOCATE_KEEP_SIZE -> FallocateMode.ALLOCATE_KEEP_SIZE;
+      case ALLOCATE_MODE_PUNCH_HOLE -> FallocateMode.PUNCH_HOLE;
+      case ALLOCATE_MODE_ZERO_RANGE -> FallocateMode.ZERO_RANGE;
+      case ALLOCATE_MODE_ZERO_RANGE_KEEP_SIZE -> FallocateMode.ZERO_RANGE_KEEP_SIZE;
+      case ALLOCATE_MODE_UNSPECIFIED, UNRECOGNIZED ->
+          throw new FsException(Errno.EOPNOTSUPP, "an unknown way to allocate");
+    };
+  }
+
+  private static Reply append(LentRegion region, Append ask) {
+    byte[] data = ask.getData().toByteArray();
+    return HomeReplies.append(append(region, data.length, sourceOf(data), ask.getId()));
+  }
+
+  private static long append(LentRegion region, long length, MemoryBytes.Source source, long id) {
+    takeTurn(region);
+    try {
+      return length == 0 ? region.stat().size() : region.changes().append(length, source, id);
+    } finally {
+      region.appendTurn().leave();
+    }
+  }
+
+  private static MemoryBytes.Source sourceOf(byte[] data) {
+    return (done, target, length) -> Memory.put(target, data, (int) done, (int) length);
+  }
+
+  private Reply store(LentRegion region, Store ask) {
+    if (ask.getToken() == 0) {
+      byte[] data = ask.getData().toByteArray();
+      return stored(region, ask, data.length, sourceOf(data));
+    }
+    Staging.Stage stage = memory.staging().claim(ask.getToken());
+    boolean done = false;
+    try {
+      if (ask.getLength() <= 0 || ask.getLength() > stage.memory().length()) {
+        throw new FsException(Errno.EINVAL, ask.getLength() + " bytes were not staged");
+      }
+      MemorySource source = new MemorySource(stage.memory().address());
+      Reply reply = stored(region, ask, ask.getLength(), source);
+      done = true;
+      return reply;
+    } finally {
+      if (done) {
+        memory.staging().giveBack(stage);
+      } else {
+        memory.staging().unclaim(stage);
+      }
+    }
+  }
+
+  private static Reply stored(
+      LentRegion region, Store ask, long length, MemoryBytes.Source source) {
+    long offset = ask.getOffset();
+    if (ask.getAppend()) {
+      offset = append(region, length, source, ask.getId());
+    } else if (ask.getRunsCount() > 0) {
+      overwrite(region, ask, length, source);
+    } else {
+      OffsetChecks.checkWrite(offset, length);
+      if (length > 0) {
+        region.changes().write(offset, length, source);
+      }
+    }
+    return HomeReplies.stored(offset, region.slot().sizeWord().get());
+  }
+
+  private static void overwrite(
+      LentRegion region, Store ask, long length, MemoryBytes.Source source) {
+    OffsetChecks.checkWrite(ask.getOffset(), length);
+    PageRuns runs = new PageRuns(ask.getRunsCount() / 2);
+    int end = 0;
+    for (int i = 0; i + 1 < ask.getRunsCount(); i += 2) {
+      int start = ask.getRuns(i);
+      if (start < end || ask.getRuns(i + 1) <= start || ask.getRuns(i + 1) > length) {
+        throw new FsException(Errno.EINVAL, "runs that are not in order, or not in the data");
+      }
+      end = ask.getRuns(i + 1);
+      runs.add(start, end);
+    }
+    long copy = Memory.allocate(length);
+    try {
+      source.copy(0, copy, length);
+      region.changes().overwrite(ask.getOffset(), runs, copy);
+    } finally {
+      Memory.free(copy);
+    }
+  }
+
+  /**
+   * Reserves a range at the end. The calling host keeps the turn to append. It writes the range
+   * one-sided, then commits.
+   */
+  private static Reply reserve(LentRegion region, long length) {
+    takeTurn(region);
+    boolean reserved = false;
+    try {
+      RegionChanges changes = region.changes();
+      if (region.slot().isDirect() || changes.copies() != null || !changes.appends().isEmpty()) {
+        return HomeReplies.reserved(region, 0, 0); // nothing is to be appended one-sided
+      }
+      int epoch = region.slot().epoch();
+      long offset = region.stat().size();
+      OffsetChecks.checkWrite(offset, length);
+      long token = region.appendTurn().reserve(offset, length, epoch).token();
+      reserved = true;
+      return HomeReplies.reserved(region, offset, token);
+    } finally {
+      if (!reserved) {
+        region.appendTurn().leave();
+      }
+    }
+  }
+
+  private static void commit(LentRegion region, CommitAppend commit) {
+    AppendLock.Reservation reserved = region.appendTurn().resume(commit.getToken());
+    try {
+      long length = commit.getLength();
+      if (length < 0 || length > reserved.length()) {
+        throw new FsException(Errno.EINVAL, "more committed than reserved: " + length);
+      }
+      if (length > 0 && !region.lentSlot().commit(reserved.epoch(), reserved.offset() + length)) {
+        throw new FsException(Errno.EAGAIN, "a truncation cut the reserved range: append again");
+      }
+    } finally {
+      region.appendTurn().leave();
+    }
+  }
+
+  private static void takeTurn(LentRegion region) {
+    if (!region.appendTurn().tryEnter()) {
+      throw new FsException(Errno.EAGAIN, "another host appends");
+    }
+  }
+}

@@ -1,0 +1,198 @@
+package io.regionfs.dataserver;
+
+import io.regionfs.data.CallerAccess;
+import io.regionfs.data.Regions;
+import io.regionfs.data.WriteLeases;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.replication.RegionMoves;
+import io.regionfs.rpc.RpcHandler;
+import io.regionfs.rpc.RpcResponder;
+import io.regionfs.store.LentMemory;
+import io.regionfs.threads.DaemonThreads;
+import java.util.EnumMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Answers the {@link HomeCall}s of other hosts:
+ *
+ * <ul>
+ *   <li>Quick calls are answered in the transport's thread.
+ *   <li>Copies from other homes have threads of their own, because they wait for these homes, which
+ *       may be waiting for this one in the same way.
+ *   <li>Recalls of write leases too, because they wait for a write of this host.
+ *   <li>All other calls are answered in a few more threads.
+ * </ul>
+ *
+ * <p>If too many calls are waiting, the answer is EAGAIN.
+ */
+public final class HomeHandler implements RpcHandler, AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(HomeHandler.class);
+  private static final int THREADS = 4;
+  private static final int MOST_WAITING = 4096;
+  private static final int ANSWERS_KEPT = 8192;
+
+  private final HomeCalls calls;
+  private final CallDeduplicator answered = new CallDeduplicator(ANSWERS_KEPT);
+  private final Map<HomeCall.CallCase, LongAdder> counts = new EnumMap<>(HomeCall.CallCase.class);
+  private final ThreadPoolExecutor executor = threads("home-call");
+  private final ThreadPoolExecutor copier = threads("home-copy");
+  private final ThreadPoolExecutor recalls = threads("lease-recall");
+
+  /**
+   * The caller closes {@code memory} and {@code others}.
+   *
+   * @param others the regions of other homes; they fail with ETIMEDOUT if a home is not reached for
+   *     a while
+   */
+  public HomeHandler(LentMemory memory, Regions others) {
+    this(memory, others, null);
+  }
+
+  /**
+   * @param moves null: regions stay where they are
+   */
+  public HomeHandler(LentMemory memory, Regions others, @Nullable RegionMoves moves) {
+    this(memory, others, moves, null);
+  }
+
+  /**
+   * @param moves null: regions stay where they are
+   * @param leases that other homes have given this host; null: it takes none
+   */
+  public HomeHandler(
+      LentMemory memory,
+      Regions others,
+      @Nullable RegionMoves moves,
+      @Nullable WriteLeases leases) {
+    calls = new HomeCalls(memory, others, moves, leases);
+    for (HomeCall.CallCase kind : HomeCall.CallCase.values()) {
+      counts.put(kind, new LongAdder());
+    }
+  }
+
+  private static ThreadPoolExecutor threads(String name) {
+    ThreadPoolExecutor threads =
+        new ThreadPoolExecutor(
+            THREADS,
+            THREADS,
+            10,
+            TimeUnit.SECONDS,
+            new ArrayBlockingQueue<>(MOST_WAITING),
+            DaemonThreads.numbered(name));
+    threads.allowCoreThreadTimeOut(true);
+    return threads;
+  }
+
+  /**
+   * The number of calls since the start, by kind. The names of the kinds are in lower case.
+   * One-sided reads and writes are not calls.
+   */
+  public Map<String, Long> callCounts() {
+    Map<String, Long> result = new TreeMap<>();
+    counts.forEach(
+        (kind, count) -> {
+          if (count.sum() > 0) {
+            result.put(kind.name().toLowerCase(Locale.ROOT), count.sum());
+          }
+        });
+    return result;
+  }
+
+  @Override
+  public void handle(Request request, RpcResponder responder) {
+    HomeCall call = request.getHome();
+    LongAdder count = counts.get(call.getCallCase());
+    if (count != null) {
+      count.increment();
+    }
+    if (calls.isQuick(call)) {
+      responder.reply(answer(request, responder));
+      return;
+    }
+    try {
+      threadsFor(call).execute(() -> answerSlowly(request, responder));
+    } catch (RejectedExecutionException e) {
+      responder.reply(
+          HomeReplies.failure(new FsException(Errno.EAGAIN, "the home is overloaded", e)));
+    }
+  }
+
+  private ThreadPoolExecutor threadsFor(HomeCall call) {
+    return switch (call.getCallCase()) {
+      case RECALL_WRITE_LEASE -> recalls;
+      case COPY_FROM_HOME, KEEP_COPIES, CHECK_COPIES, REPLACE_LOST -> copier;
+      default ->
+          RegionMoves.waits(call.getHandOver()) || mayWaitForCopies(call) ? copier : executor;
+    };
+  }
+
+  /** Calls that belong to a write of another host must not wait for those that wait for it. */
+  private boolean mayWaitForCopies(HomeCall call) {
+    return call.getCopy() == 0 && call.getWriteLease() == 0 && calls.hasCopies(call);
+  }
+
+  private void answerSlowly(Request request, RpcResponder responder) {
+    switch (request.getHome().getCallCase()) {
+      case APPEND,
+          RESERVE_APPEND,
+          COMMIT_APPEND,
+          STORE,
+          COPY_FROM,
+          COPY_FROM_HOME,
+          CHANGE_WORD,
+          RECALL_WRITE_LEASE ->
+          responder.reply(answered.once(request, () -> answer(request, responder)));
+      default -> responder.reply(answer(request, responder));
+    }
+  }
+
+  private Reply answer(Request request, RpcResponder responder) {
+    HomeCall call = request.getHome();
+    try {
+      return calls.answer(call, new NodeId(request.getNode()), CallerAccess.of(request, responder));
+    } catch (FsException e) {
+      LOG.debug("{} of region {} refused: {}", call.getCallCase(), call.getInode(), e.getMessage());
+      return HomeReplies.failure(e);
+    } catch (RuntimeException e) {
+      LOG.error("{} of region {} failed", call.getCallCase(), call.getInode(), e);
+      return HomeReplies.failure(
+          new FsException(Errno.EIO, "the home failed; its log says why", e));
+    }
+  }
+
+  /** Answers the calls that have been accepted, then ends the threads. */
+  @Override
+  public void close() {
+    executor.shutdown();
+    copier.shutdown();
+    recalls.shutdown();
+    boolean interrupted = false;
+    try {
+      if (!executor.awaitTermination(30, TimeUnit.SECONDS)
+          || !copier.awaitTermination(10, TimeUnit.SECONDS)
+          || !recalls.awaitTermination(10, TimeUnit.SECONDS)) {
+        LOG.warn("calls are still being answered");
+      }
+    } catch (InterruptedException e) {
+      interrupted = true;
+    }
+    if (interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

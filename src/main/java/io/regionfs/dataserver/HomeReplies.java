@@ -1,0 +1,219 @@
+package io.regionfs.dataserver;
+
+import com.google.errorprone.annotations.CheckReturnValue;
+import io.regionfs.meta.Messages;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.RegionStat;
+import io.regionfs.proto.AllowancesChecked;
+import io.regionfs.proto.AppendReply;
+import io.regionfs.proto.Attached;
+import io.regionfs.proto.CopiesChecked;
+import io.regionfs.proto.CopyAdopted;
+import io.regionfs.proto.Exposures;
+import io.regionfs.proto.FileBytesList;
+import io.regionfs.proto.HomeReply;
+import io.regionfs.proto.InodeList;
+import io.regionfs.proto.Ping;
+import io.regionfs.proto.RegionReport;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.SizeSwap;
+import io.regionfs.proto.Staged;
+import io.regionfs.proto.TakeOverProgress;
+import io.regionfs.proto.WriteLease;
+import io.regionfs.proto.WriteLeaseEnd;
+import io.regionfs.replication.Backup;
+import io.regionfs.replication.PrimaryReplica;
+import io.regionfs.replication.WriteLeaseHolder;
+import io.regionfs.rpc.Refusal;
+import io.regionfs.store.AllowanceCheck;
+import io.regionfs.store.Exposure;
+import io.regionfs.store.LentRegion;
+import io.regionfs.store.SlotTable;
+import io.regionfs.store.Staging;
+import java.util.List;
+
+/** The answers of a home as messages. */
+@CheckReturnValue
+public final class HomeReplies {
+  public static final Reply DONE = Reply.getDefaultInstance();
+
+  static final Reply UNWRITTEN =
+      reply(HomeReply.newBuilder().setUnwritten(Ping.getDefaultInstance()));
+
+  private HomeReplies() {}
+
+  static Reply failure(FsException e) {
+    return Refusal.of(e);
+  }
+
+  /**
+   * @param slot where the calling host reaches the region's slot
+   * @param swaps whether the calling host swaps the size word itself
+   */
+  static Reply attached(
+      LentRegion region, InodeId inode, SlotTable.Place slot, boolean swaps, long generation) {
+    Attached attached =
+        Attached.newBuilder()
+            .setSlotAddress(slot.address())
+            .setSlotKey(slot.key())
+            .setGeneration(generation)
+            .setRegion(region.id())
+            .setStat(Messages.settle(inode, region.stat()))
+            .setSizeSwap(swaps ? SizeSwap.SIZE_SWAP_ONE_SIDED : SizeSwap.SIZE_SWAP_BY_CALL)
+            .build();
+    return reply(HomeReply.newBuilder().setAttached(attached));
+  }
+
+  static Reply exposed(LentRegion region, LentRegion.Exposed exposed) {
+    Exposures.Builder exposures =
+        Exposures.newBuilder().setCoveredTo(exposed.coveredTo()).setRegion(region.id());
+    for (Exposure exposure : exposed.exposures()) {
+      exposures
+          .addExposuresBuilder()
+          .setOffset(exposure.offset())
+          .setLength(exposure.length())
+          .setAddress(exposure.remoteAddress())
+          .setKey(exposure.remoteKey())
+          .setWritable(exposure.writable());
+    }
+    return reply(HomeReply.newBuilder().setExposures(exposures));
+  }
+
+  /** Nothing is exposed for writing, because other hosts have copies. */
+  static Reply writtenHere(LentRegion region) {
+    return reply(
+        HomeReply.newBuilder()
+            .setExposures(Exposures.newBuilder().setWrittenByHome(true).setRegion(region.id())));
+  }
+
+  public static Reply stat(LentRegion region, InodeId inode) {
+    boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
+    return reply(
+        HomeReply.newBuilder().setDirect(direct).setStat(Messages.settle(inode, region.stat())));
+  }
+
+  public static Reply stat(RegionStat stat, InodeId inode) {
+    return reply(HomeReply.newBuilder().setStat(Messages.settle(inode, stat)));
+  }
+
+  public static Reply takingOver(TakeOverProgress progress) {
+    return reply(HomeReply.newBuilder().setTakeOver(progress));
+  }
+
+  static Reply compared(CopiesChecked checked) {
+    return reply(HomeReply.newBuilder().setCopiesChecked(checked));
+  }
+
+  static Reply writeLease(WriteLeaseHolder.Grant grant) {
+    WriteLease.Builder lease = WriteLease.newBuilder().setExclusive(grant.exclusive());
+    for (Backup copy : grant.copies()) {
+      lease.addCopiesBuilder().setNode(copy.host().value()).setNumber(copy.number());
+    }
+    return reply(HomeReply.newBuilder().setWriteLease(lease));
+  }
+
+  static Reply writeLeaseEnd(WriteLeaseEnd end) {
+    return reply(HomeReply.newBuilder().setWriteLeaseEnd(end));
+  }
+
+  static Reply files(FileBytesList.Builder files) {
+    return reply(HomeReply.newBuilder().setFiles(files));
+  }
+
+  static Reply checked(AllowanceCheck check) {
+    return reply(
+        HomeReply.newBuilder()
+            .setAllowancesChecked(
+                AllowancesChecked.newBuilder()
+                    .setFiles(check.files())
+                    .setDifferent(check.different())));
+  }
+
+  static Reply missing(List<Long> inodes, List<Long> unusedCopies) {
+    return reply(
+        HomeReply.newBuilder()
+            .setMissing(InodeList.newBuilder().addAllInodes(inodes))
+            .addAllUnusedCopies(unusedCopies));
+  }
+
+  static Reply remaining(List<InodeId> files) {
+    InodeList.Builder list = InodeList.newBuilder();
+    files.forEach(file -> list.addInodes(file.value()));
+    return reply(HomeReply.newBuilder().setRemaining(list));
+  }
+
+  static Reply adopted(CopyAdopted copy) {
+    return reply(HomeReply.newBuilder().setCopyAdopted(copy));
+  }
+
+  static Reply offset(long offset) {
+    return reply(HomeReply.newBuilder().setOffset(offset));
+  }
+
+  static Reply sizeWord(long word) {
+    return reply(HomeReply.newBuilder().setSizeWord(word));
+  }
+
+  static Reply oldWord(long word) {
+    return reply(HomeReply.newBuilder().setOldWord(word));
+  }
+
+  static Reply append(long offset) {
+    return reply(HomeReply.newBuilder().setAppend(AppendReply.newBuilder().setOffset(offset)));
+  }
+
+  /**
+   * @param token 0: nothing was reserved, because the region is direct
+   */
+  static Reply reserved(LentRegion region, long offset, long token) {
+    return reply(
+        HomeReply.newBuilder()
+            .setAppend(
+                AppendReply.newBuilder().setOffset(offset).setToken(token).setRegion(region.id())));
+  }
+
+  static Reply stored(long offset, long sizeWord) {
+    return reply(
+        HomeReply.newBuilder()
+            .setAppend(AppendReply.newBuilder().setOffset(offset).setSizeWord(sizeWord)));
+  }
+
+  static Reply staged(Staging.Stage stage) {
+    return reply(HomeReply.newBuilder().setStaged(placeOf(stage)));
+  }
+
+  static Staged.Builder placeOf(Staging.Stage stage) {
+    return Staged.newBuilder()
+        .setToken(stage.token())
+        .setAddress(stage.memory().remoteAddress())
+        .setKey(stage.memory().remoteKey());
+  }
+
+  static Reply report(LentRegion region, long generation) {
+    RegionStat stat = region.stat();
+    RegionReport.Builder report =
+        RegionReport.newBuilder()
+            .setSize(stat.size())
+            .setAllocatedBytes(stat.allocatedBytes())
+            .setExposures(region.exposureCount())
+            .setPinnedBytes(region.pinnedBytes())
+            .setDirect(region.slot().isDirect())
+            .setGeneration(generation);
+    PrimaryReplica copied = region.changes().copies();
+    if (copied != null) {
+      for (Backup copy : copied.copies()) {
+        report
+            .addCopiesBuilder()
+            .setNode(copy.host().value())
+            .setComplete(copy.isFilled())
+            .setCopied(copy.copied());
+      }
+    }
+    return reply(HomeReply.newBuilder().setReport(report));
+  }
+
+  private static Reply reply(HomeReply.Builder home) {
+    return Reply.newBuilder().setHome(home).build();
+  }
+}

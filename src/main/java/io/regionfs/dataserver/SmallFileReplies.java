@@ -1,0 +1,96 @@
+package io.regionfs.dataserver;
+
+import com.google.protobuf.UnsafeByteOperations;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.Memory;
+import io.regionfs.proto.FileBytesList;
+import io.regionfs.proto.ReadFiles;
+import io.regionfs.rpc.RpcTransport;
+import io.regionfs.store.LentRegion;
+import io.regionfs.store.Staging;
+import io.regionfs.verbs.Access;
+import io.regionfs.verbs.Fabric;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Answers {@link ReadFiles}. Bytes that do not fit a message are staged, so that the caller reads
+ * them with one transfer. No region is attached or exposed for this. Safe for use by many threads.
+ */
+public final class SmallFileReplies implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(SmallFileReplies.class);
+
+  /** What a file adds to the reply besides its bytes. */
+  private static final int ENTRY_BYTES = 24;
+
+  private static final int ENVELOPE_BYTES = 1024;
+
+  private final Staging staging;
+
+  /** Read-only hosts reach only memory of their own protection domain. */
+  private final Staging stagingOfReadOnlyHosts;
+
+  public SmallFileReplies(Fabric fabric) {
+    this.staging = new Staging(fabric, Access.REMOTE_READ);
+    this.stagingOfReadOnlyHosts = new Staging(fabric, Access.READ_ONLY_HOSTS);
+  }
+
+  /**
+   * @param access the most that the caller's keys may permit
+   * @param regions returns null if this host has no such region
+   */
+  FileBytesList.Builder answer(
+      ReadFiles ask, Access access, Function<InodeId, @Nullable LentRegion> regions) {
+    Staging stages = access == Access.READ_ONLY_HOSTS ? stagingOfReadOnlyHosts : staging;
+    ask.getReleasedList().forEach(stages::release);
+    Map<Long, byte[]> files = new LinkedHashMap<>();
+    int size = ENVELOPE_BYTES;
+    for (long inode : ask.getInodesList()) {
+      LentRegion region = regions.apply(new InodeId(inode));
+      byte[] bytes =
+          region == null ? null : region.copy(RpcTransport.MAX_CALL_BYTES - size - ENTRY_BYTES);
+      if (bytes != null) {
+        files.put(inode, bytes);
+        size += bytes.length + ENTRY_BYTES;
+      }
+    }
+    if (ask.getOneSided() && size > RpcTransport.MAX_MESSAGE_BYTES) {
+      try {
+        return staged(files, stages.take(size));
+      } catch (FsException e) {
+        LOG.debug("{} files are sent in the reply: {}", files.size(), e.getMessage());
+      }
+    }
+    FileBytesList.Builder reply = FileBytesList.newBuilder();
+    files.forEach(
+        (inode, bytes) ->
+            reply
+                .addFilesBuilder()
+                .setInode(inode)
+                .setData(UnsafeByteOperations.unsafeWrap(bytes)));
+    return reply;
+  }
+
+  private static FileBytesList.Builder staged(Map<Long, byte[]> files, Staging.Stage stage) {
+    FileBytesList.Builder reply = FileBytesList.newBuilder().setStaged(HomeReplies.placeOf(stage));
+    long address = stage.memory().address();
+    for (Map.Entry<Long, byte[]> file : files.entrySet()) {
+      byte[] bytes = file.getValue();
+      Memory.put(address, bytes, 0, bytes.length);
+      address += bytes.length;
+      reply.addFilesBuilder().setInode(file.getKey()).setLength(bytes.length);
+    }
+    return reply;
+  }
+
+  @Override
+  public void close() {
+    staging.close();
+    stagingOfReadOnlyHosts.close();
+  }
+}

@@ -1,0 +1,169 @@
+package io.regionfs.replication;
+
+import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.AdoptCopy;
+import io.regionfs.proto.CopyAdopted;
+import io.regionfs.proto.HomeReply;
+import io.regionfs.threads.DaemonThreads;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
+
+/** What the copies of all regions of this home share: the way to other hosts, and buffers. */
+final class BackupHosts implements AutoCloseable {
+  static final int BUFFER_BYTES = 1 << 20;
+  static final int INODES_PER_CALL = 2_000;
+  private static final int MOST_IDLE_BUFFERS = 4;
+
+  private final RemoteRegions others;
+  private final FileHomes homes;
+  private final ExecutorService drops =
+      Executors.newSingleThreadExecutor(DaemonThreads.named("copy-drop"));
+
+  /** Regions that may have fewer copies than they should. */
+  private final Set<InodeId> incomplete = ConcurrentHashMap.newKeySet();
+
+  private final Set<NodeId> used = ConcurrentHashMap.newKeySet();
+
+  private final Deque<TransferBuffer> idle = new ArrayDeque<>();
+  private boolean closed;
+
+  BackupHosts(RemoteRegions others, FileHomes homes) {
+    this.others = others;
+    this.homes = homes;
+  }
+
+  FileHomes homes() {
+    return homes;
+  }
+
+  /** Begins an empty copy at another host. */
+  @SuppressWarnings("MustBeClosedChecker") // closed when the copy is given up
+  Backup make(InodeId inode, NodeId host) {
+    long number = newNumber();
+    others.makeCopy(inode, host, number, homes.self());
+    used.add(host);
+    return new Backup(host, number, others.openCopy(inode, host, number));
+  }
+
+  /** A copy of a former home, and what its host says about it. */
+  record Adopted(Backup copy, CopyAdopted state) {}
+
+  /** Takes over the copy of a former home. Nobody but this home can change it then. */
+  @SuppressWarnings("MustBeClosedChecker") // closed when the copy is given up
+  Adopted adopt(InodeId inode, NodeId host, long size) {
+    long number = newNumber();
+    AdoptCopy ask = AdoptCopy.newBuilder().setHome(homes.self().value()).setSize(size).build();
+    CopyAdopted state = others.adoptCopy(inode, host, number, ask);
+    Backup copy = new Backup(host, number, others.openCopy(inode, host, number));
+    copy.inherit();
+    used.add(host);
+    return new Adopted(copy, state);
+  }
+
+  /** Gives a copy another number. Nobody but this home can change it then. */
+  @SuppressWarnings("MustBeClosedChecker") // closed when the copy is given up
+  Backup renumber(InodeId inode, Backup copy) {
+    long number = newNumber();
+    others.renumberCopy(inode, copy.host(), copy.number(), number);
+    copy.region().close();
+    return copy.as(number, others.openCopy(inode, copy.host(), number));
+  }
+
+  private static long newNumber() {
+    return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+  }
+
+  /** As {@link RemoteRegions#findMissing}. */
+  HomeReply findMissing(List<InodeId> inodes, NodeId home) {
+    return others.findMissing(inodes, home, homes.self());
+  }
+
+  /** Tells a host, if it is alive, that this one has lost its bytes of these files. */
+  void reportLost(List<InodeId> inodes, NodeId host) {
+    for (int from = 0; from < inodes.size() && homes.isAlive(host); from += INODES_PER_CALL) {
+      int to = Math.min(from + INODES_PER_CALL, inodes.size());
+      others.reportLost(inodes.subList(from, to), host, homes.self());
+    }
+  }
+
+  /** The hosts that have got copies of this home and have ended since the last call. */
+  List<NodeId> newlyEnded() {
+    List<NodeId> ended = used.stream().filter(host -> !homes.isAlive(host)).toList();
+    ended.forEach(used::remove);
+    return ended;
+  }
+
+  /** Ends a write lease. Returns whether each write under it has reached all copies. */
+  boolean recall(InodeId inode, WriteLeaseHolder.Holder holder) {
+    return others.recallWriteLease(inode, holder.host(), holder.lease());
+  }
+
+  /** Best effort. */
+  void dropLater(InodeId inode, NodeId host, long number) {
+    try {
+      drops.execute(() -> others.dropCopy(inode, host, number));
+    } catch (RejectedExecutionException e) {
+      // This host is leaving: the other one finds out by itself.
+    }
+  }
+
+  void incomplete(InodeId inode) {
+    incomplete.add(inode);
+  }
+
+  Set<InodeId> incomplete() {
+    return incomplete;
+  }
+
+  /** Lends a buffer of {@link #BUFFER_BYTES}. */
+  void withBuffer(Consumer<TransferBuffer> use) {
+    TransferBuffer buffer = take();
+    try {
+      use.accept(buffer);
+    } finally {
+      giveBack(buffer);
+    }
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // closed by giveBack() or close()
+  private TransferBuffer take() {
+    synchronized (idle) {
+      TransferBuffer found = idle.poll();
+      if (found != null) {
+        return found;
+      }
+    }
+    return others.newBuffer(BUFFER_BYTES);
+  }
+
+  private void giveBack(TransferBuffer buffer) {
+    synchronized (idle) {
+      if (!closed && idle.size() < MOST_IDLE_BUFFERS) {
+        idle.push(buffer);
+        return;
+      }
+    }
+    buffer.close();
+  }
+
+  @Override
+  public void close() {
+    drops.shutdown();
+    synchronized (idle) {
+      closed = true;
+      idle.forEach(TransferBuffer::close);
+      idle.clear();
+    }
+  }
+}

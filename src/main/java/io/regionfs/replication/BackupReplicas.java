@@ -1,0 +1,251 @@
+package io.regionfs.replication;
+
+import io.regionfs.data.Slot;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.RegionStat;
+import io.regionfs.proto.CopyAdopted;
+import io.regionfs.store.Allowances;
+import io.regionfs.store.KnownAppends;
+import io.regionfs.store.LentRegion;
+import io.regionfs.store.RegionContext;
+import io.regionfs.store.RegionSlot;
+import io.regionfs.store.SlotTable;
+import java.time.InstantSource;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The copies that this host has of regions of other homes. Only the home of a region reaches its
+ * copy, because it knows the copy's number. The memory of copies counts for no quota.
+ *
+ * <p>What a thread has found out about a copy may be old when it acts. So it passes the {@link
+ * Held} that it saw before it asked, and nothing happens if a home has made or adopted the copy
+ * since.
+ */
+public final class BackupReplicas {
+  private final SlotTable slots;
+  private final RegionContext host;
+  private final InstantSource clock;
+  private final ConcurrentMap<InodeId, Held> copies = new ConcurrentHashMap<>();
+  private final Set<InodeId> replacing = ConcurrentHashMap.newKeySet();
+
+  /**
+   * A copy.
+   *
+   * @param home of the region; {@link NodeId#NONE} if a former process had the copy, so that it is
+   *     not known
+   * @param number of the copy when this home made or adopted it
+   */
+  record Held(LentRegion region, NodeId home, long number) {
+    Held(LentRegion region, NodeId home) {
+      this(region, home, region.slot().copyNumber());
+    }
+  }
+
+  public BackupReplicas(SlotTable slots, RegionContext host, InstantSource clock) {
+    this.slots = slots;
+    this.host = host.withAllowances(new Allowances());
+    this.clock = clock;
+  }
+
+  /**
+   * @throws FsException EIO if there is no copy with this number
+   */
+  public LentRegion find(InodeId inode, long number) {
+    Held held = copies.get(inode);
+    if (held == null || held.region.slot().copyNumber() != number) {
+      throw new FsException(Errno.EIO, "there is no such copy of region " + inode);
+    }
+    return held.region;
+  }
+
+  /** Begins an empty copy. Earlier ones of the same region are dropped. */
+  public synchronized void make(InodeId inode, long number, NodeId home) {
+    drop(inode);
+    RegionSlot slot = slots.occupy(inode, clock.instant());
+    slot.setCopyNumber(number);
+    slot.setState(Slot.IS_COPY);
+    copies.put(inode, new Held(new LentRegion(inode, slot, host, clock), home));
+  }
+
+  /**
+   * Gives a copy another number. Whoever knows only the old one cannot change the copy any more.
+   * Does nothing if the copy has the new number already, because the call was repeated.
+   */
+  public void renumber(InodeId inode, long number, long now) {
+    Held held = copies.get(inode);
+    if (held == null || held.region.slot().copyNumber() != now) {
+      LentRegion region = find(inode, number);
+      region.slot().setCopyNumber(now);
+      region.fence();
+    }
+  }
+
+  /**
+   * Gives a copy to a new home. Former homes, and hosts with their write leases, cannot change it
+   * any more.
+   */
+  public synchronized CopyAdopted adopt(InodeId inode, long number, NodeId home, long size) {
+    Held held = copies.get(inode);
+    if (held == null) {
+      throw new FsException(Errno.EIO, "there is no copy of region " + inode);
+    }
+    if (isReplacingHome(inode)) {
+      throw new FsException(Errno.EAGAIN, "this host may be the home of region " + inode);
+    }
+    LentRegion region = held.region;
+    KnownAppends appends = region.changes().appends();
+    synchronized (appends) {
+      if (region.slot().copyNumber() != number) { // else the call was repeated
+        renumber(inode, region.slot().copyNumber(), number);
+        copies.put(inode, new Held(region, home));
+        if (region.slot().size() > size) {
+          region.shape().truncate(size);
+        }
+      }
+      long kept = region.slot().size();
+      return CopyAdopted.newBuilder().setSize(kept).addAllAppends(appends.keepBelow(kept)).build();
+    }
+  }
+
+  /** Makes a copy of a region whose home this host was until now. Nobody can use the region. */
+  public synchronized void keep(LentRegion former) {
+    RegionSlot slot = former.slot();
+    former.handOn();
+    slot.setCopyNumber(0);
+    slot.setState(Slot.IS_COPY);
+    recover(slot, former.changes().appends());
+  }
+
+  /** Takes over the copy of a former process. */
+  public void recover(RegionSlot slot) {
+    recover(slot, new KnownAppends());
+  }
+
+  private void recover(RegionSlot slot, KnownAppends appends) {
+    if (slot.isDirect()) {
+      slot.sizeWord().beginEpoch(Long.MAX_VALUE, false); // it was marked so while the region moved
+    }
+    LentRegion region = new LentRegion(slot.inode(), slot, host, clock, appends);
+    recoverMemory(region, slot.inode());
+    copies.put(slot.inode(), new Held(region, NodeId.NONE));
+  }
+
+  private void recoverMemory(LentRegion region, InodeId inode) {
+    if (host.files().exists(inode)) {
+      boolean unused = region.recover();
+    }
+  }
+
+  synchronized void belongsTo(InodeId inode, Held seen, NodeId home) {
+    replacesNoHome(inode);
+    copies.replace(inode, seen, new Held(seen.region, home));
+  }
+
+  synchronized void setTimes(InodeId inode, RegionStat stat) {
+    Held held = copies.get(inode);
+    if (held != null) {
+      held.region.slot().setTimes(stat);
+    }
+  }
+
+  public boolean has(InodeId inode) {
+    return copies.containsKey(inode);
+  }
+
+  /** Whether there is a copy that another host than {@code home} has made, or may have. */
+  public boolean isOfAnother(InodeId inode, NodeId home) {
+    Held held = copies.get(inode);
+    return held != null && !held.home.equals(home);
+  }
+
+  public Map<InodeId, Held> all() {
+    return copies;
+  }
+
+  public synchronized void drop(InodeId inode, Held seen) {
+    if (seen.equals(copies.get(inode))) {
+      drop(inode);
+    }
+  }
+
+  public synchronized void drop(InodeId inode) {
+    replacesNoHome(inode);
+    Held held = copies.remove(inode);
+    if (held != null) {
+      held.region.drop(slots, false);
+    }
+  }
+
+  /** Drops a copy with this number, if there is one. */
+  public synchronized void drop(InodeId inode, long number) {
+    Held held = copies.get(inode);
+    if (held != null && held.region.slot().copyNumber() == number) {
+      drop(inode);
+    }
+  }
+
+  /**
+   * This host asks to become the home of a region. From now on, hosts that come here for the region
+   * have to wait until it is known whose it is.
+   *
+   * @return false if the copy is not what it was
+   */
+  synchronized boolean replacesHome(InodeId inode, Held seen) {
+    if (!seen.equals(copies.get(inode))) {
+      return false;
+    }
+    replacing.add(inode);
+    return true;
+  }
+
+  public void replacesNoHome(InodeId inode) {
+    replacing.remove(inode);
+  }
+
+  public boolean isReplacingHome(InodeId inode) {
+    return replacing.contains(inode);
+  }
+
+  /**
+   * Gives the memory of a copy to a region of this home. The former home cannot reach it any more.
+   *
+   * @param context of the new region
+   * @return null if there is no copy
+   */
+  public synchronized @Nullable LentRegion replaceHome(InodeId inode, RegionContext context) {
+    Held held = copies.remove(inode);
+    if (held == null) {
+      return null;
+    }
+    KnownAppends appends = held.region.changes().appends();
+    RegionSlot slot = held.region.slot();
+    try {
+      synchronized (appends) {
+        held.region.handOn();
+      }
+      slot.shrinkTo(Long.MAX_VALUE);
+      slot.setWantsCopies(true); // there is no written range
+      slot.setState(Slot.HAS_COPIES);
+      LentRegion region = new LentRegion(inode, slot, context, clock, appends);
+      recoverMemory(region, inode);
+      return region;
+    } catch (FsException e) {
+      slot.setState(Slot.IS_COPY);
+      recover(slot, appends); // tried again soon
+      throw e;
+    }
+  }
+
+  /** Leaves the copies to the next process. */
+  public void close() {
+    copies.values().forEach(held -> held.region.leave());
+    copies.clear();
+  }
+}

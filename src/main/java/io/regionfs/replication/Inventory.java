@@ -1,0 +1,173 @@
+package io.regionfs.replication;
+
+import static io.regionfs.replication.Replicator.logged;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.FileGroup;
+import io.regionfs.proto.FileGroups;
+import io.regionfs.proto.FileLayout;
+import io.regionfs.store.LentMemory;
+import io.regionfs.threads.DaemonThreads;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Compares this host's memory with the files that the metadata service lists at this host. A host
+ * that starts without its memory learns here all that it has lost, and tells the other hosts of
+ * these files, which repair them. The comparison is repeated while anything is lost.
+ *
+ * <p>The result is only a report. Nothing is given up because of it: a receiver checks each file
+ * itself, and the service's lists stay as they are in case the memory comes back.
+ */
+public final class Inventory implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Inventory.class);
+  private static final long FIRST_PAUSE_MILLIS = 1_000;
+  private static final long LONGEST_PAUSE_MILLIS = 16_000;
+
+  /** A pause is at least this many times as long as the comparison before it. */
+  private static final int IDLE_FACTOR = 10;
+
+  private final LentMemory memory;
+  private final Replicator keeper;
+  private final BackupHosts hosts;
+  private final int self;
+  private final ScheduledExecutorService thread =
+      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("inventory"));
+
+  /** The files that were listed here, and were not here, at the last comparison. */
+  private volatile Map<InodeId, FileLayout> lost = new ConcurrentHashMap<>();
+
+  @GuardedBy("this")
+  private @Nullable Future<?> next;
+
+  Inventory(LentMemory memory, Replicator keeper, BackupHosts hosts) {
+    this.memory = memory;
+    this.keeper = keeper;
+    this.hosts = hosts;
+    this.self = hosts.homes().self().value();
+  }
+
+  /** Takes the first inventory. To be called once, after {@link LentMemory#settleMoves}. */
+  public void take() {
+    take(FIRST_PAUSE_MILLIS);
+    if (!lost.isEmpty()) {
+      LOG.warn("This host has lost its bytes of {} files", lost.size());
+    }
+  }
+
+  /** Takes another one in the background, because this host may have missed changes. */
+  public void takeSoon() {
+    takeAfter(0);
+  }
+
+  private synchronized void takeAfter(long pauseMillis) {
+    if (next != null) {
+      next.cancel(false);
+    }
+    try {
+      next = thread.schedule(() -> take(pauseMillis), pauseMillis, TimeUnit.MILLISECONDS);
+    } catch (RejectedExecutionException e) {
+      LOG.debug("this host is leaving", e);
+    }
+  }
+
+  private void take(long lastPauseMillis) {
+    long start = System.nanoTime();
+    boolean changed = false;
+    try {
+      Map<InodeId, FileLayout> found = compare();
+      changed = !found.equals(lost);
+      lost = found;
+      if (found.isEmpty()) {
+        return;
+      }
+      report();
+    } catch (FsException e) {
+      LOG.warn("What this host has lost is not known yet: {}", e.getMessage());
+    }
+    long pause = changed ? 0 : Math.min(2 * lastPauseMillis, LONGEST_PAUSE_MILLIS);
+    long took = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start);
+    takeAfter(Math.max(Math.max(FIRST_PAUSE_MILLIS, pause), IDLE_FACTOR * took));
+  }
+
+  private Map<InodeId, FileLayout> compare() {
+    Map<InodeId, FileLayout> found = new ConcurrentHashMap<>();
+    long after = 0;
+    do {
+      FileGroups page = hosts.homes().filesHere(after);
+      memory.directory().coverInodesAfter(page.getLastInode());
+      for (FileGroup group : page.getGroupsList()) {
+        for (long inode : group.getInodesList()) {
+          compare(new InodeId(inode), group.getLayout(), found);
+        }
+      }
+      after = page.getNext();
+    } while (after != 0);
+    return found;
+  }
+
+  private void compare(InodeId inode, FileLayout layout, Map<InodeId, FileLayout> found) {
+    if (memory.hasBytesOf(inode)) {
+      if (layout.getHome() == self && keeper.wanted(inode) != Math.max(1, layout.getReplicas())) {
+        logged(() -> keeper.learnWanted(inode));
+      }
+    } else if (!(layout.getUnreported()
+        && layout.getCopiesCount() == 0
+        && memory.directory().covers(inode))) { // else it is just being created, or never was
+      found.put(inode, layout);
+    }
+  }
+
+  /** Tells homes of their lost copies, and hosts with copies of their lost home. */
+  private void report() {
+    Map<Integer, List<InodeId>> byHost = new HashMap<>();
+    lost.forEach(
+        (inode, layout) -> {
+          boolean home = layout.getHome() == self;
+          for (int host : home ? layout.getCopiesList() : List.of(layout.getHome())) {
+            if (layout.getCopiesCount() > 0) {
+              byHost.computeIfAbsent(host, key -> new ArrayList<>()).add(inode);
+            }
+          }
+        });
+    byHost.forEach((host, inodes) -> logged(() -> hosts.reportLost(inodes, new NodeId(host))));
+  }
+
+  /** The file was removed. */
+  public void forget(InodeId inode) {
+    lost.remove(inode);
+  }
+
+  /** Counts the files that are listed at this host, and of which it has no bytes. */
+  public List<FileGroup> lost() {
+    Map<FileLayout, Long> counts = new HashMap<>();
+    lost.forEach(
+        (inode, layout) -> {
+          if (!memory.hasBytesOf(inode)) {
+            counts.merge(layout, 1L, Long::sum);
+          }
+        });
+    return counts.entrySet().stream()
+        .map(one -> FileGroup.newBuilder().setLayout(one.getKey()).setCount(one.getValue()).build())
+        .toList();
+  }
+
+  @Override
+  public void close() {
+    thread.shutdownNow();
+  }
+}

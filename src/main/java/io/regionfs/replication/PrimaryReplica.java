@@ -1,0 +1,439 @@
+package io.regionfs.replication;
+
+import io.regionfs.data.OffsetChecks;
+import io.regionfs.data.PageRuns;
+import io.regionfs.data.Region;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.store.LentRegion;
+import io.regionfs.store.MemoryBytes;
+import io.regionfs.store.MemorySource;
+import io.regionfs.store.RegisteredSource;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A region at its home, with copies at other hosts. One thread at a time changes it, first at the
+ * copies and then here. So whatever anybody has read here, each copy has too, and all copies get
+ * the changes in the same order.
+ *
+ * <p>A copy <em>counts</em> if the metadata service knows that it has everything. Only then may it
+ * replace this home. If a copy cannot be changed, the service hears that it does not count any more
+ * before the change is acknowledged.
+ */
+public final class PrimaryReplica {
+  private static final Logger LOG = LoggerFactory.getLogger(PrimaryReplica.class);
+  private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
+
+  /** Nobody uses a region with this lease before {@link #isStillHome} has asked the service. */
+  static final long UNKNOWN_LEASE = Long.MIN_VALUE;
+
+  private final InodeId inode;
+  private final LentRegion region;
+  private final BackupHosts hosts;
+
+  private final ReentrantLock order = new ReentrantLock(true);
+  private final WriteLeaseHolder writer;
+  private final Resync maker;
+  private final InheritedBackups inherited;
+
+  /**
+   * Their hosts keep them until the service knows that they do not count. Guarded by {@link
+   * #order}.
+   */
+  private final List<Backup> givenUp = new ArrayList<>();
+
+  /** Changes while {@link #order} is held. */
+  private final List<Backup> copies = new CopyOnWriteArrayList<>();
+
+  /** Whether the metadata service knows which copies count. Guarded by {@link #order}. */
+  private boolean told;
+
+  /** Whether the metadata service has ever heard of copies, so that it knows the file. */
+  private volatile boolean everTold;
+
+  /** As {@link FileHomes#lease}, when this host was known to be the home. */
+  private volatile long lease;
+
+  private volatile int wanted;
+
+  PrimaryReplica(InodeId inode, LentRegion region, BackupHosts hosts, int wanted, long lease) {
+    this.inode = inode;
+    this.region = region;
+    this.hosts = hosts;
+    this.wanted = wanted;
+    this.lease = lease;
+    this.writer = new WriteLeaseHolder(inode, region, hosts, this);
+    this.maker = new Resync(inode, region, this, hosts);
+    this.inherited = new InheritedBackups(inode, region, this, hosts);
+  }
+
+  /** As {@link InheritedBackups#add}. To be called before anybody uses the region. */
+  void inherit(List<NodeId> counting, boolean areEqual) {
+    inherited.add(counting, areEqual);
+    everTold = true;
+  }
+
+  /** Another host that writes to the region and its copies itself. */
+  public WriteLeaseHolder writer() {
+    return writer;
+  }
+
+  /** Makes the copies. */
+  Resync maker() {
+    return maker;
+  }
+
+  public List<Backup> copies() {
+    return copies;
+  }
+
+  void want(int number) {
+    wanted = number;
+  }
+
+  int wanted() {
+    return wanted;
+  }
+
+  /** Whether this thread may change the region. */
+  boolean isChangedByThisThread() {
+    return order.isHeldByCurrentThread() || writer.isCalledByThisThread();
+  }
+
+  boolean isComplete() {
+    return inherited.areAdopted()
+        && copies.size() == wanted - 1
+        && copies.stream().allMatch(Backup::isFilled);
+  }
+
+  /** As {@link Backup#doubt}, if the host has a copy. */
+  void doubtCopyAt(NodeId host) {
+    for (Backup copy : copies) {
+      if (copy.host().equals(host)) {
+        copy.doubt();
+        hosts.incomplete(inode);
+      }
+    }
+  }
+
+  /** False only if a copy that the host has now will never count. Does not wait. */
+  boolean mayUseCopyAt(NodeId host) {
+    if (copies.stream().anyMatch(copy -> copy.host().equals(host)) || !order.tryLock()) {
+      return true;
+    }
+    try {
+      return !inherited.areAdopted()
+          || !told
+          || copies.stream().anyMatch(copy -> copy.host().equals(host));
+    } finally {
+      order.unlock();
+    }
+  }
+
+  // ---- being the home
+
+  /**
+   * @throws FsException EAGAIN if this host's lease has run out since it was known to be the home
+   */
+  public void requireHome() {
+    if (!isHome()) {
+      throw new FsException(Errno.EAGAIN, "another host may be the home of region " + inode);
+    }
+  }
+
+  /** Whether no other host can have become the home. */
+  public boolean isHome() {
+    return hosts.homes().lease() == lease;
+  }
+
+  /**
+   * Asks the metadata service whether this host is still the home, if its lease has run out.
+   *
+   * @return false if another host is
+   */
+  boolean isStillHome() {
+    long now = hosts.homes().lease();
+    if (now < 0) {
+      region.withdraw(); // other hosts may not read here either
+      return true;
+    }
+    if (now != lease) {
+      try {
+        if (!hosts.homes().attributes(inode).home().equals(hosts.homes().self())) {
+          return false;
+        }
+      } catch (FsException e) {
+        if (e.errno() == Errno.ENOENT) {
+          return !everTold; // else the file is gone
+        }
+        throw e;
+      }
+      lease = now;
+    }
+    return true;
+  }
+
+  // ---- the order of changes. Methods from here on need it, unless they take it.
+
+  /** Carries out a change that this home makes itself. No other host has a write lease then. */
+  <T> T inOrder(Supplier<T> change) {
+    return ordered(
+        () -> {
+          inherited.adopt();
+          writer.recall();
+          tell();
+          return change.get();
+        });
+  }
+
+  /** As {@link #inOrder}, but another host may keep its write lease. */
+  <T> T ordered(Supplier<T> action) {
+    try {
+      order.lockInterruptibly();
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while others change region " + inode, e);
+    }
+    try {
+      requireHome();
+      if (!isInUse()) {
+        throw new FsException(Errno.EAGAIN, "region " + inode + " has no copies any more");
+      }
+      return action.get();
+    } finally {
+      order.unlock();
+    }
+  }
+
+  boolean isInUse() {
+    return this.equals(region.changes().copies());
+  }
+
+  void inOrder(Runnable change) {
+    Boolean unused =
+        inOrder(
+            () -> {
+              change.run();
+              return true;
+            });
+  }
+
+  /** Tells the metadata service which copies count, if it does not know. */
+  void tell() {
+    if (!told) {
+      hosts
+          .homes()
+          .setCopies(inode, copies.stream().filter(Backup::counts).map(Backup::host).toList());
+      told = true;
+      everTold = true;
+    }
+    dropGivenUp();
+  }
+
+  private void dropGivenUp() {
+    givenUp.forEach(copy -> hosts.dropLater(inode, copy.host(), copy.number()));
+    givenUp.clear();
+  }
+
+  /** Does something with each copy, and gives up those with which it fails. */
+  void atCopies(Consumer<Region> change) {
+    at(copies, change);
+  }
+
+  void at(List<Backup> some, Consumer<Region> change) {
+    orGiveUp(some, copy -> change.accept(copy.region()));
+  }
+
+  /** Reaches each copy in another way. Gives up those with which that fails. */
+  void replaceCopies(UnaryOperator<Backup> change) {
+    orGiveUp(copies, copy -> copies.set(copies.indexOf(copy), change.apply(copy)));
+  }
+
+  private void orGiveUp(List<Backup> some, Consumer<Backup> action) {
+    List<Backup> failed = new ArrayList<>();
+    for (Backup copy : some) {
+      try {
+        Uninterrupted.run(() -> action.accept(copy));
+      } catch (FsException e) {
+        LOG.warn(
+            "node {} has no copy of region {} any more: {}", copy.host(), inode, e.getMessage());
+        failed.add(copy);
+      }
+    }
+    if (!failed.isEmpty()) {
+      giveUp(failed);
+      tell();
+    }
+  }
+
+  void giveUp(List<Backup> some) {
+    for (Backup copy : some) {
+      copies.remove(copy);
+      told &= !copy.counts();
+      copy.region().close();
+      givenUp.add(copy);
+    }
+    hosts.incomplete(inode);
+  }
+
+  /** The copy counts from now on. */
+  void completed(Backup copy) {
+    copy.complete(region.slot().size());
+    told = false;
+    tell();
+  }
+
+  // ---- changes
+
+  private void writeCopies(long offset, long length, MemoryBytes.Source source) {
+    if (source instanceof RegisteredSource registered) {
+      atCopies(
+          copy -> copy.write(offset, registered.buffer(), registered.position(), (int) length));
+      return;
+    }
+    hosts.withBuffer(
+        buffer -> {
+          for (long done = 0; done < length; ) {
+            long at = offset + done;
+            int bytes = (int) Math.min(PIECE_BYTES, length - done);
+            source.copy(done, buffer.address(), bytes);
+            atCopies(copy -> copy.write(at, buffer, 0, bytes));
+            done += bytes;
+          }
+        });
+  }
+
+  public void write(long offset, long length, MemoryBytes.Source source) {
+    inOrder(
+        () -> {
+          region.reserve(offset, length);
+          writeCopies(offset, length, source);
+          region.write(offset, length, source);
+        });
+  }
+
+  /**
+   * @param id 0: the append has none
+   */
+  public long append(long length, MemoryBytes.Source source, long id) {
+    return inOrder(
+        () -> {
+          Long done = region.changes().appends().find(id);
+          if (done != null) {
+            return done;
+          }
+          long end = region.slot().size();
+          OffsetChecks.checkWrite(end, length);
+          region.reserve(end, length);
+          if (id != 0 && length <= PIECE_BYTES) {
+            appendCopies(end, (int) length, source, id);
+          } else {
+            writeCopies(end, length, source);
+          }
+          region.changes().appends().add(id, end);
+          return region.append(length, source);
+        });
+  }
+
+  private void appendCopies(long end, int length, MemoryBytes.Source source, long id) {
+    hosts.withBuffer(
+        buffer -> {
+          source.copy(0, buffer.address(), length);
+          at(
+              copies.stream().filter(Backup::counts).toList(),
+              copy -> {
+                if (copy.append(buffer, 0, length, id) != end) {
+                  throw new FsException(Errno.EIO, "the copy has another size");
+                }
+              });
+          at(
+              copies.stream().filter(copy -> !copy.counts()).toList(),
+              copy -> copy.write(end, buffer, 0, length));
+        });
+  }
+
+  public void overwrite(long offset, PageRuns runs, long address) {
+    inOrder(
+        () -> {
+          int first = runs.first();
+          if (runs.last() - first > PIECE_BYTES) {
+            throw new IllegalArgumentException("pages of " + runs.last() + " bytes");
+          }
+          hosts.withBuffer(
+              buffer -> {
+                new MemorySource(address + first).copy(0, buffer.address(), runs.last() - first);
+                PageRuns here = runs.from(first);
+                atCopies(copy -> copy.overwrite(offset + first, buffer, 0, here));
+              });
+          region.overwrites().overwrite(offset, runs, address);
+        });
+  }
+
+  public void truncate(long size) {
+    inOrder(
+        () -> {
+          atCopies(copy -> copy.truncate(size));
+          region.shape().truncate(size);
+        });
+  }
+
+  public void allocate(FallocateMode mode, long offset, long length) {
+    inOrder(
+        () -> {
+          if (mode != FallocateMode.PUNCH_HOLE) {
+            region.reserve(offset, length);
+          }
+          atCopies(copy -> copy.allocate(mode, offset, length));
+          region.shape().allocate(mode, offset, length);
+        });
+  }
+
+  public void setModified(Instant mtime) {
+    inOrder(
+        () -> {
+          atCopies(copy -> copy.setModified(mtime));
+          region.lentSlot().setModified(mtime);
+        });
+  }
+
+  // ---- ending
+
+  /** Gives up all copies. */
+  void end() {
+    inOrder(
+        () -> {
+          giveUp(List.copyOf(copies));
+          tell();
+          region.transit().endCopies();
+          region.changes().copies(null);
+        });
+  }
+
+  /**
+   * The region is gone from this host.
+   *
+   * @param deleted whether nobody needs the copies; otherwise they belong to another home
+   */
+  void close(boolean deleted) {
+    order.lock();
+    try {
+      giveUp(List.copyOf(copies));
+      if (deleted) {
+        dropGivenUp();
+      }
+    } finally {
+      order.unlock();
+    }
+  }
+}

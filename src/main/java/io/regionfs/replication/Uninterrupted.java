@@ -1,0 +1,30 @@
+package io.regionfs.replication;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+
+/** Repeats what was interrupted until it has an outcome, and then interrupts the thread again. */
+final class Uninterrupted {
+  private Uninterrupted() {}
+
+  static void run(Runnable operation) {
+    boolean interrupted = Thread.interrupted();
+    try {
+      while (true) {
+        try {
+          operation.run();
+          return;
+        } catch (FsException e) {
+          if (e.errno() != Errno.EINTR) {
+            throw e;
+          }
+          interrupted = true;
+        }
+      }
+    } finally {
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+}

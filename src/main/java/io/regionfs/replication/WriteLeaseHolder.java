@@ -1,0 +1,227 @@
+package io.regionfs.replication;
+
+import io.regionfs.data.Slot;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.store.LentRegion;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The host that may write to a region and its copies one-sided, if there is one. It changes while
+ * the home holds the order of changes. The holder's calls do not wait for that order: the home may
+ * hold it until the holder's write has ended.
+ *
+ * <p>If nobody else reads the region, the lease is exclusive. Then a write may be here before the
+ * copies have it. So the home recalls the lease before anybody else reads. If the last write has
+ * failed, the home first gives the copies the range that it concerned, which the holder wrote to
+ * the region's slot before the bytes.
+ */
+public final class WriteLeaseHolder {
+  private static final Logger LOG = LoggerFactory.getLogger(WriteLeaseHolder.class);
+
+  private final InodeId inode;
+  private final LentRegion region;
+  private final BackupHosts hosts;
+  private final PrimaryReplica copied;
+
+  /** Held during a call of the holder. */
+  private final ReentrantLock calls = new ReentrantLock();
+
+  private volatile @Nullable Holder holder;
+
+  /** Whether this home may have bytes that a copy does not have. */
+  private volatile boolean exclusive;
+
+  /** A host and the number of its lease. */
+  public record Holder(NodeId host, long lease) {}
+
+  /**
+   * What a host gets that asks for a lease.
+   *
+   * @param copies none: there is no lease now
+   */
+  public record Grant(List<Backup> copies, boolean exclusive) {
+    public static final Grant NONE = new Grant(List.of(), false);
+  }
+
+  WriteLeaseHolder(InodeId inode, LentRegion region, BackupHosts hosts, PrimaryReplica copied) {
+    this.inode = inode;
+    this.region = region;
+    this.hosts = hosts;
+    this.copied = copied;
+  }
+
+  /** Gives a host the lease, until this home recalls it. */
+  public Grant lend(Holder host) {
+    return copied.ordered(
+        () -> {
+          if (!copied.isComplete() || (holder != null && !host.equals(holder))) {
+            return Grant.NONE;
+          }
+          copied.tell();
+          set(host);
+          Grant grant = new Grant(List.copyOf(copied.copies()), excludeReaders(host.host));
+          LOG.debug("node {} writes to region {}: {}", host.host, inode, grant);
+          return grant;
+        });
+  }
+
+  /** Returns false if others read the region too. */
+  private boolean excludeReaders(NodeId host) {
+    if (!region.readers().areNoneBut(host)) {
+      return false;
+    }
+    region.slot().setWantsCopies(true); // there is no written range
+    boolean alone = false;
+    exclusive = true; // from now on, everybody who reads calls endExclusive()
+    try {
+      region.awaitReads();
+      alone = region.readers().areNoneBut(host);
+    } finally {
+      exclusive = alone;
+    }
+    return alone;
+  }
+
+  public boolean isExclusive() {
+    return exclusive;
+  }
+
+  public boolean isLentTo(NodeId host) {
+    Holder now = holder;
+    return now != null && now.host.equals(host);
+  }
+
+  /**
+   * Recalls an exclusive lease, because somebody else is about to read. Later leases are not
+   * exclusive, so that more reads do not end them.
+   */
+  public void endExclusive() {
+    if (exclusive) {
+      region.readers().add(NodeId.NONE);
+      boolean unused =
+          copied.ordered(
+              () -> {
+                if (exclusive) {
+                  recall();
+                }
+                return true;
+              });
+    }
+  }
+
+  private void set(@Nullable Holder now) {
+    calls.lock(); // waits for the calls of the former one
+    try {
+      holder = now;
+    } finally {
+      calls.unlock();
+    }
+  }
+
+  /**
+   * Carries out a call that is a part of a write.
+   *
+   * @throws FsException ESTALE if the lease has ended
+   */
+  public <T> T call(long lease, Supplier<T> call) {
+    copied.requireHome();
+    calls.lock();
+    try {
+      Holder now = holder;
+      if (now == null || now.lease != lease) {
+        throw new FsException(Errno.ESTALE, "the write lease has ended");
+      }
+      return call.get();
+    } finally {
+      calls.unlock();
+    }
+  }
+
+  boolean isCalledByThisThread() {
+    return calls.isHeldByCurrentThread();
+  }
+
+  /**
+   * The holder returns the lease.
+   *
+   * @param complete whether each of its writes has reached all copies and the home
+   */
+  public void returned(long lease, boolean complete) {
+    copied.ordered(
+        () -> {
+          Holder now = holder;
+          if (now != null && now.lease == lease) {
+            end(complete);
+          }
+          return true;
+        });
+  }
+
+  /** Ends the lease, if a host has it. The caller holds the order of changes. */
+  void recall() {
+    Holder now = holder;
+    if (now == null) {
+      if (exclusive) {
+        repeatLastWrite(); // failed before
+      }
+      return;
+    }
+    boolean[] complete = {false};
+    try {
+      Uninterrupted.run(() -> complete[0] = hosts.recall(inode, now));
+    } catch (FsException e) {
+      LOG.warn("node {} cannot write to region {} any more: {}", now.host, inode, e.getMessage());
+    }
+    end(complete[0]);
+  }
+
+  private void end(boolean complete) {
+    set(null);
+    if (complete) {
+      exclusive = false;
+    } else {
+      copied.copies().forEach(Backup::refill);
+      hosts.incomplete(inode);
+      fence();
+      long size = region.slot().size();
+      copied.atCopies(copy -> copy.truncate(size));
+      repeatLastWrite();
+    }
+    region.shape().trim();
+  }
+
+  /** Gives the copies what this home may have got before them. */
+  private void repeatLastWrite() {
+    if (exclusive) {
+      long range = region.slot().writtenRange();
+      copied.atCopies(
+          copy -> copied.maker().send(copy, Slot.writtenFrom(range), Slot.writtenTo(range)));
+      exclusive = false;
+    }
+  }
+
+  /** What the former holder still sends changes nothing any more. */
+  private void fence() {
+    region.fence();
+    copied.replaceCopies(copy -> hosts.renumber(inode, copy));
+  }
+
+  /**
+   * Whether a host has the lease, and it and all copies are alive. Then nothing is to be done for
+   * the copies.
+   */
+  boolean isWriting() {
+    Holder now = holder;
+    return now != null
+        && hosts.homes().isAlive(now.host)
+        && copied.copies().stream().allMatch(copy -> hosts.homes().isAlive(copy.host()));
+  }
+}

@@ -1,0 +1,62 @@
+package io.regionfs.store;
+
+import io.regionfs.meta.AllowanceService;
+import io.regionfs.model.InodeId;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Compares the memory that files of this home use with what the metadata service counts. Programs
+ * may change the files at the same time.
+ */
+public final class AllowanceCheck {
+  private final LentMemory memory;
+  private final Allowances allowances;
+  private final @Nullable AllowanceService service;
+  private final boolean repair;
+  private final long start = System.nanoTime();
+  private long files;
+  private long different;
+
+  AllowanceCheck(
+      LentMemory memory,
+      Allowances allowances,
+      @Nullable AllowanceService service,
+      boolean repair) {
+    this.memory = memory;
+    this.allowances = allowances;
+    this.service = service;
+    this.repair = repair;
+  }
+
+  /** Does nothing if no quota limits the memory of files. */
+  void run() {
+    if (service != null) {
+      service.visitLimited((inode, counted) -> compare(service, inode, counted));
+    }
+  }
+
+  private void compare(AllowanceService metadata, InodeId inode, long counted) {
+    files++;
+    LentRegion region = memory.findOrNull(inode);
+    long held = region == null ? 0 : region.lentSlot().heldBytes();
+    if (held == counted || allowances.isInUse(inode, counted, start)) {
+      return;
+    }
+    different++;
+    if (repair && region != null) {
+      allowances.giveBack(region.lentSlot());
+    } else if (repair) {
+      AllowanceService.Allowance unused = metadata.request(inode, 0, 0, 0);
+    }
+  }
+
+  /** How many files of this home a quota limits. */
+  public long files() {
+    return files;
+  }
+
+  /** How many of them use another amount of memory than counts. */
+  public long different() {
+    return different;
+  }
+}

@@ -1,0 +1,305 @@
+package io.regionfs.store;
+
+import io.regionfs.meta.AllowanceService;
+import io.regionfs.meta.AllowanceService.Allowance;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * How much memory the regions of this host may use, because of quotas. A region never uses more
+ * than the metadata service has allowed. If no quota limits the memory of files, nothing is asked.
+ *
+ * <p>An allowance is lowered under the region's exclusive lock, and the service hears of it
+ * afterwards. It is raised after the service has allowed it. So the service always counts at least
+ * what the region uses.
+ *
+ * <p>While the service is asked, the region's turn to ask is held, but not its lock.
+ */
+public final class Allowances implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Allowances.class);
+
+  /** The most that is asked for ahead of the need. */
+  private static final long MOST_AHEAD = 64 << 20;
+
+  private static final long PERIOD_MILLIS = 250;
+
+  /** What is not needed is given back after this time without a request. */
+  private static final long IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  private static final long FORGOTTEN_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  /** After this time, a region is asked for again that no quota limited. */
+  private static final long UNLIMITED_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  /** In this time, all homes give back what they do not need. */
+  private static final long OTHERS_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
+
+  private static final long PAUSE_MILLIS = 100;
+
+  private final ConcurrentMap<InodeId, Known> known = new ConcurrentHashMap<>();
+
+  /** Null: no quota limits the memory of files. */
+  private volatile @Nullable AllowanceService service;
+
+  /** How long programs of this host wait for the service; null: without limit. */
+  private volatile @Nullable Duration patience;
+
+  /** By System.nanoTime; null: this host is not shutting down. */
+  private volatile @Nullable Long lastAttempts;
+
+  /** The newest quotas that this host has heard of. */
+  private volatile long version;
+
+  /** Gives back what is not needed. Null until it is first needed. */
+  private @Nullable ScheduledExecutorService returns;
+
+  /** What is known of one region. */
+  private static final class Known {
+    private final LentSlot region;
+
+    /** Held while the service is asked. */
+    private final ReentrantLock turn = new ReentrantLock();
+
+    private volatile long bytes;
+
+    /** The newest quotas that do not limit the region; −1: it is limited, or this is not known. */
+    private volatile long unlimited = -1;
+
+    /** Whether the service knows the allowance. */
+    private volatile boolean reported;
+
+    private volatile long asked = System.nanoTime();
+
+    private Known(LentSlot region) {
+      this.region = region;
+    }
+
+    private boolean allows(long needed, long version) {
+      return (isUnlimited(version) && idleNanos() < UNLIMITED_NANOS) || needed <= bytes;
+    }
+
+    private boolean isUnlimited(long version) {
+      return unlimited >= version;
+    }
+
+    private Allowance ask(AllowanceService service, long held, long least, long most) {
+      Allowance answer = service.request(region.inode(), held, least, most);
+      bytes = answer.bytes();
+      unlimited = answer.unlimited() ? answer.version() : -1;
+      reported = true;
+      asked = System.nanoTime();
+      return answer;
+    }
+
+    private long idleNanos() {
+      return System.nanoTime() - asked;
+    }
+  }
+
+  /**
+   * From now on, quotas may limit the memory of files.
+   *
+   * @param newVersion the newest quotas
+   */
+  @SuppressWarnings("FutureReturnValueIgnored") // the task reports its own failures
+  synchronized void limit(long newVersion, AllowanceService metadata) {
+    version = newVersion;
+    service = metadata;
+    if (returns == null) {
+      ScheduledExecutorService started =
+          Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("allowances"));
+      returns = started;
+      started.scheduleWithFixedDelay(
+          this::giveBackIdle, PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  void waitFor(@Nullable Duration limit) {
+    patience = limit;
+  }
+
+  /** For a host that is shutting down: nobody waits for the service after this time. */
+  void giveUpAfter(Duration limit) {
+    lastAttempts = System.nanoTime() + limit.toNanos();
+  }
+
+  void checkPatience(long start) {
+    Duration limit = patience;
+    Long last = lastAttempts;
+    long now = System.nanoTime();
+    if ((limit != null && now - start >= limit.toNanos()) || (last != null && now - last >= 0)) {
+      throw new FsException(
+          Errno.ETIMEDOUT, "the metadata service does not say whether a quota has room");
+    }
+  }
+
+  /** No quota limits the memory of files any more. */
+  void unlimit() {
+    service = null;
+    known.clear();
+  }
+
+  /** Null if no quota limits the memory of files. */
+  @Nullable AllowanceService service() {
+    return service;
+  }
+
+  /** Whether a quota may limit the memory of any file. */
+  boolean areNeeded() {
+    return service != null;
+  }
+
+  /** Whether the region may use so much memory. The caller holds the region's exclusive lock. */
+  boolean allows(InodeId inode, long bytes) {
+    if (service == null) {
+      return true;
+    }
+    Known region = known.get(inode);
+    return region != null && region.allows(bytes, version);
+  }
+
+  private Known of(LentSlot region) {
+    return known.computeIfAbsent(region.inode(), inode -> new Known(region));
+  }
+
+  /**
+   * Asks for the allowance to use so much memory. The caller holds no lock of the region, and
+   * repeats what needed the memory.
+   *
+   * @throws FsException EDQUOT if a quota is used up; EAGAIN if the service does not answer
+   */
+  void ask(LentSlot region, long needed) {
+    AllowanceService metadata = service;
+    if (metadata == null) {
+      return;
+    }
+    Known mine = of(region);
+    long start = System.nanoTime();
+    try {
+      mine.turn.lockInterruptibly();
+      try {
+        while (!mine.allows(needed, version)) {
+          long held = region.heldBytes();
+          long ahead = Math.min(MOST_AHEAD, held);
+          Allowance answer = mine.ask(metadata, held, needed, needed + ahead);
+          if (answer.unlimited() || answer.bytes() >= needed) {
+            return;
+          }
+          if (!answer.othersAhead() || System.nanoTime() - start > OTHERS_NANOS) {
+            throw new FsException(
+                Errno.EDQUOT, "a quota has no room for " + needed + " bytes in " + region.inode());
+          }
+          Thread.sleep(PAUSE_MILLIS);
+        }
+      } finally {
+        mine.turn.unlock();
+      }
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while waiting for a quota", e);
+    } catch (FsException e) {
+      throw e.errno() == Errno.ETIMEDOUT
+          ? new FsException(Errno.EAGAIN, "the service does not say whether a quota has room", e)
+          : e;
+    }
+  }
+
+  /** Whether a quota limits the region's memory. Asks the service if this is not known. */
+  boolean isLimited(LentSlot region) {
+    if (service == null) {
+      return false;
+    }
+    if (!of(region).isUnlimited(version)) {
+      giveBack(region);
+    }
+    return service != null && !of(region).isUnlimited(version);
+  }
+
+  /**
+   * Tells the service that the region needs no more than it uses now. The caller holds no lock of
+   * the region.
+   */
+  void giveBack(LentSlot region) {
+    AllowanceService metadata = service;
+    Known mine = of(region);
+    if (metadata == null || mine.isUnlimited(version)) {
+      return;
+    }
+    mine.turn.lock();
+    try {
+      mine.reported = false;
+      long held = region.withHeldBytes(bytes -> mine.bytes = bytes);
+      Allowance unused = mine.ask(metadata, held, held, held);
+    } finally {
+      mine.turn.unlock();
+    }
+  }
+
+  /**
+   * As {@link #giveBack}, after memory was freed. If the service does not answer, it hears later.
+   */
+  void freed(LentSlot region) {
+    try {
+      giveBack(region);
+    } catch (FsException e) {
+      LOG.debug("Memory of {} is given back later: {}", region.inode(), e.getMessage());
+    }
+  }
+
+  private void giveBackIdle() {
+    for (Known region : known.values()) {
+      try {
+        if (region.idleNanos() > IDLE_NANOS) {
+          giveBackIdle(region);
+        }
+      } catch (RuntimeException e) {
+        LOG.debug("Trying again to give back memory of {}", region.region.inode(), e);
+      }
+    }
+  }
+
+  private void giveBackIdle(Known region) {
+    boolean limited = !region.isUnlimited(version);
+    boolean direct = limited && region.region.isDirect();
+    if (limited && (!region.reported || region.region.heldBytes() != region.bytes)) {
+      giveBack(region.region);
+    } else if (!direct && region.idleNanos() > FORGOTTEN_NANOS) {
+      known.remove(region.region.inode(), region); // it is asked for again when it is needed
+    }
+  }
+
+  /**
+   * Whether the region was asked for since then, so that what the service said before may be old,
+   * or has an allowance of this size that it does not need at the moment.
+   *
+   * @param start by System.nanoTime
+   */
+  boolean isInUse(InodeId inode, long allowed, long start) {
+    Known region = known.get(inode);
+    return region != null && (region.bytes == allowed || region.asked - start > 0);
+  }
+
+  /** The region is gone. */
+  void forget(InodeId inode) {
+    known.remove(inode);
+  }
+
+  @Override
+  public synchronized void close() {
+    service = null;
+    if (returns != null) {
+      returns.shutdownNow();
+    }
+  }
+}

@@ -1,0 +1,298 @@
+package io.regionfs.store;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * The sparse tmpfs files that hold the regions' bytes. Each region has one file, whose name is the
+ * inode in hex. No descriptor is kept open, because a host may hold more regions than it may have
+ * descriptors. Only the thread that holds a region's lock changes its file.
+ */
+public final class BackingFiles {
+  private static final int NAME_DIGITS = 16;
+  private static final LibC C = LibC.INSTANCE;
+
+  private static final int EMFILE = 24;
+  private static final int MADV_HUGEPAGE = 14;
+  private static final int MADV_POPULATE_WRITE = 23;
+
+  private final Path directory;
+  private final boolean makesHugePages;
+
+  /** Something to do with an open file. */
+  @FunctionalInterface
+  private interface Use {
+    long with(int fd);
+  }
+
+  /** The directory with a slash at the end, in the encoding of the C library. */
+  private final byte[] prefix;
+
+  /**
+   * @param makesHugePages whether ranges get huge pages where they fill them; without, all pages
+   *     are small unless the policy of the tmpfs makes them huge
+   */
+  BackingFiles(Path directory, boolean makesHugePages) {
+    this.directory = directory;
+    this.makesHugePages = makesHugePages;
+    this.prefix = (directory + "/").getBytes(Charset.defaultCharset());
+  }
+
+  /** How many bytes {@link #putPath} writes. */
+  public int pathBytes() {
+    return prefix.length + NAME_DIGITS + 1;
+  }
+
+  /** Writes {@link #path} to memory, for the C library. This takes a tenth of the time. */
+  public void putPath(InodeId inode, long address) {
+    Memory.put(address, prefix, 0, prefix.length);
+    long at = address + prefix.length;
+    for (int shift = Long.SIZE - 4; shift >= 0; shift -= 4) {
+      int digit = (int) (inode.value() >>> shift) & 0xf;
+      Memory.putByte(at++, (byte) (digit < 10 ? '0' + digit : 'a' + digit - 10));
+    }
+    Memory.putByte(at, (byte) 0);
+  }
+
+  Path path(InodeId inode) {
+    String hex = Long.toHexString(inode.value());
+    return directory.resolve("0".repeat(NAME_DIGITS - hex.length()) + hex);
+  }
+
+  /** Whether a name is one that {@link #path} makes. */
+  public static boolean isRegionName(String name) {
+    return name.length() == NAME_DIGITS
+        && name.chars().allMatch(c -> (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'));
+  }
+
+  static InodeId inodeOf(String name) {
+    return new InodeId(Long.parseUnsignedLong(name, 16));
+  }
+
+  /**
+   * Sets the length of the file, and creates the file if it is missing. This allocates no memory.
+   */
+  void setLength(InodeId inode, long bytes) {
+    use(inode, LibC.O_CREAT, fd -> check("ftruncate", inode, C.ftruncate(fd, bytes)));
+  }
+
+  /** Whether the region has ever held memory. */
+  public boolean exists(InodeId inode) {
+    return Files.exists(path(inode));
+  }
+
+  long length(InodeId inode) {
+    return use(inode, 0, fd -> check("lseek", inode, C.lseek(fd, 0, LibC.SEEK_END)));
+  }
+
+  /**
+   * Gives memory to the ranges, which lie within the length and have none yet.
+   *
+   * @throws FsException ENOSPC when tmpfs is full; some of the ranges may have memory then
+   */
+  void reserve(InodeId inode, ExtentSet ranges) {
+    use(
+        inode,
+        0,
+        fd -> {
+          if (makesHugePages) {
+            ranges.forEach(0, Long.MAX_VALUE, (from, to) -> reserveHuge(fd, from, to));
+          }
+          ranges.forEach(0, Long.MAX_VALUE, (from, to) -> reserveRange(fd, inode, from, to));
+          return 0;
+        });
+  }
+
+  /**
+   * Gives memory to those parts of a range that fill huge pages, as far as that is possible. This
+   * takes a fifth of the time of {@link #reserveRange}. The kernel makes huge pages only for a
+   * mapping with this advice. The mapping is a separate one, because with the advice, touching one
+   * byte can give memory to 2 MiB.
+   */
+  private static void reserveHuge(int fd, long from, long to) {
+    long first = Pages.upHuge(from);
+    long end = to & -Pages.HUGE_BYTES;
+    for (long at = first; at < end; at += MappedChunk.BYTES) {
+      long bytes = Math.min(MappedChunk.BYTES, end - at);
+      long address = C.mmap(0, bytes, LibC.PROT_READ | LibC.PROT_WRITE, LibC.MAP_SHARED, fd, at);
+      if (address == -1) {
+        return;
+      }
+      boolean done =
+          C.madvise(address, bytes, MADV_HUGEPAGE) == 0
+              && C.madvise(address, bytes, MADV_POPULATE_WRITE) == 0;
+      C.munmap(address, bytes);
+      if (!done) {
+        return;
+      }
+    }
+  }
+
+  /**
+   * Allocates in steps, because tmpfs frees everything that a call has allocated when a signal
+   * interrupts the call.
+   */
+  private static void reserveRange(int fd, InodeId inode, long from, long to) {
+    for (long at = from; at < to; at += MappedChunk.BYTES) {
+      fallocate(fd, inode, LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(MappedChunk.BYTES, to - at));
+    }
+  }
+
+  /** Reads the first bytes of the file. */
+  byte[] read(InodeId inode, int length) {
+    byte[] bytes = new byte[length];
+    long buffer = Memory.allocate(Math.max(1, length));
+    try {
+      use(inode, 0, fd -> check("pread", inode, C.pread(fd, buffer, length, 0)));
+      Memory.get(buffer, bytes, 0, length);
+      return bytes;
+    } finally {
+      Memory.free(buffer);
+    }
+  }
+
+  /** Frees the memory of a range, which must consist of whole pages. */
+  void punch(InodeId inode, long from, long to) {
+    int mode = LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE;
+    use(
+        inode,
+        0,
+        fd -> {
+          fallocate(fd, inode, mode, from, to - from);
+          return 0;
+        });
+  }
+
+  /**
+   * Finds the ranges that hold data, and frees all other memory of the file. Such memory was
+   * reserved and never touched, for example because of a crash between the two, and looks like a
+   * hole.
+   */
+  ExtentSet scan(InodeId inode, long length) {
+    ExtentSet found = new ExtentSet();
+    use(
+        inode,
+        0,
+        fd -> {
+          scan(fd, inode, length, found);
+          return 0;
+        });
+    return found;
+  }
+
+  /**
+   * Extends the file to the end of a chunk, then does the same as {@link #scan}.
+   *
+   * @param found gets the ranges that hold data
+   * @return the length of the file
+   */
+  long extendAndScan(InodeId inode, ExtentSet found) {
+    return use(
+        inode,
+        0,
+        fd -> {
+          long end = check("lseek", inode, C.lseek(fd, 0, LibC.SEEK_END));
+          long length = MappedChunk.endAround(Math.max(0, end - 1));
+          check("ftruncate", inode, C.ftruncate(fd, length));
+          scan(fd, inode, length, found);
+          return length;
+        });
+  }
+
+  /** Sets the length of a file that is open, then does the same as {@link #scan}. */
+  static ExtentSet extendAndScan(int fd, InodeId inode, long length) {
+    check("ftruncate", inode, C.ftruncate(fd, length));
+    ExtentSet found = new ExtentSet();
+    scan(fd, inode, length, found);
+    return found;
+  }
+
+  private static void scan(int fd, InodeId inode, long length, ExtentSet found) {
+    for (long at = 0; at < length; ) {
+      long data = C.lseek(fd, at, LibC.SEEK_DATA);
+      if (data < 0 && LibC.errno() != Errno.ENXIO.code()) {
+        throw failure("lseek", inode);
+      }
+      long start = data < 0 ? length : data;
+      if (start > at) {
+        int mode = LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE;
+        fallocate(fd, inode, mode, at, start - at);
+      }
+      at = start;
+      if (start < length) {
+        at = Pages.up(check("lseek", inode, C.lseek(fd, start, LibC.SEEK_HOLE)));
+        found.add(Pages.down(start), at);
+      }
+    }
+  }
+
+  /** Maps a range shared, for reading and writing; the caller unmaps it. */
+  long map(InodeId inode, long offset, long bytes) {
+    int protection = LibC.PROT_READ | LibC.PROT_WRITE;
+    return use(
+        inode,
+        0,
+        fd -> check("mmap", inode, C.mmap(0, bytes, protection, LibC.MAP_SHARED, fd, offset)));
+  }
+
+  /** Removes the file if there is one. */
+  void delete(InodeId inode) {
+    long path = Memory.allocate(pathBytes());
+    try {
+      putPath(inode, path);
+      if (C.unlink(path) != 0 && LibC.errno() != Errno.ENOENT.code()) {
+        throw failure("unlink", inode);
+      }
+    } finally {
+      Memory.free(path);
+    }
+  }
+
+  private long use(InodeId inode, int flags, Use use) {
+    int fd =
+        C.open(path(inode).toString(), LibC.O_RDWR | LibC.O_NOATIME | LibC.O_CLOEXEC | flags, 0600);
+    check("open", inode, fd);
+    try {
+      return use.with(fd);
+    } finally {
+      C.close(fd);
+    }
+  }
+
+  private static void fallocate(int fd, InodeId inode, int mode, long offset, long bytes) {
+    while (C.fallocate(fd, mode, offset, bytes) != 0) {
+      if (LibC.errno() != Errno.EINTR.code()) {
+        throw failure("fallocate", inode);
+      }
+    }
+  }
+
+  private static long check(String call, InodeId inode, long result) {
+    if (result == -1) {
+      throw failure(call, inode);
+    }
+    return result;
+  }
+
+  /** The failure of this thread's last system call on the file of a region. */
+  public static FsException failure(String call, InodeId inode) {
+    int code = LibC.errno();
+    String detail = call + " of the memory of region " + inode + " failed with errno " + code;
+    Errno errno = code == EMFILE ? Errno.ENFILE : Errno.of(code);
+    return switch (errno) {
+      case ENOSPC, ENOMEM, EFBIG -> new FsException(errno, detail);
+      // Not EMFILE, which would blame the limit of the program.
+      case ENFILE ->
+          new FsException(
+              errno, detail + ": the node has no descriptors left; raise its ulimit -n");
+      // All other errors of tmpfs are not the caller's mistake.
+      default -> new FsException(Errno.EIO, detail);
+    };
+  }
+}

@@ -1,0 +1,696 @@
+package io.regionfs.store;
+
+import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.ByteCounts;
+import io.regionfs.data.Region;
+import io.regionfs.data.Regions;
+import io.regionfs.data.Slot;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.dataserver.SmallFileReplies;
+import io.regionfs.meta.AllowanceService;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.RegionStat;
+import io.regionfs.proto.CopiesChecked;
+import io.regionfs.replication.BackupReplicas;
+import io.regionfs.replication.FileHomes;
+import io.regionfs.replication.PrimaryReplica;
+import io.regionfs.replication.RegionRecovery;
+import io.regionfs.replication.Replicator;
+import io.regionfs.store.passthrough.LingeringMappings;
+import io.regionfs.verbs.Access;
+import io.regionfs.verbs.Atomics;
+import io.regionfs.verbs.Fabric;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import java.util.function.IntFunction;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The regions whose home is this host. Programs of this host reach them through {@link Regions},
+ * other hosts through {@code HomeHandler}.
+ *
+ * <p>Locks are taken in this order:
+ *
+ * <ol>
+ *   <li>the region's turn to append ({@link AppendLock})
+ *   <li>the monitor of {@link BackupReplicas}, while a region becomes a copy or the other way round
+ *   <li>the region's lock
+ *   <li>the lock of {@link MappedChunks}, {@link Exposures}, {@link SlotTable} or {@link
+ *       LoopbackAtomics}, never two of them
+ * </ol>
+ */
+public final class LentMemory implements Regions {
+  private static final Logger LOG = LoggerFactory.getLogger(LentMemory.class);
+
+  private final MemoryDirectory directory;
+  private final SlotTable slots;
+  private final RegionContext host;
+  private final LoopbackAtomics loopback;
+  private final Staging staging;
+  private final SmallFileReplies smallFiles;
+  private final IntFunction<TransferBuffer> buffers;
+  private final InstantSource clock;
+  private final long generation = new SecureRandom().nextLong();
+  private final ConcurrentMap<InodeId, LentRegion> regions = new ConcurrentHashMap<>();
+
+  /**
+   * Regions that {@link #end} has removed while hosts had them open. They are not created again.
+   */
+  private final Set<InodeId> ended = ConcurrentHashMap.newKeySet();
+
+  /** Regions whose files programs went on using after the former process had ended. */
+  private final Set<InodeId> stillUsed = new HashSet<>();
+
+  private final HugePageMaker hugePages = new HugePageMaker(regions.values());
+
+  private final ByteCounts traffic = new ByteCounts();
+
+  private final BackupReplicas held;
+
+  /** Null until this host can reach others. */
+  private volatile @Nullable Replicator copies;
+
+  private volatile boolean closed;
+
+  private volatile boolean draining;
+
+  private LentMemory(
+      MemoryDirectory directory,
+      SlotTable slots,
+      RegionContext host,
+      LoopbackAtomics loopback,
+      Fabric fabric,
+      IntFunction<TransferBuffer> buffers,
+      InstantSource clock) {
+    this.directory = directory;
+    this.slots = slots;
+    this.host = host;
+    this.loopback = loopback;
+    this.staging = new Staging(fabric, Access.REMOTE_WRITE);
+    this.smallFiles = new SmallFileReplies(fabric);
+    this.buffers = buffers;
+    this.clock = clock;
+    this.held = new BackupReplicas(slots, host, clock);
+  }
+
+  /**
+   * Opens the directory and finds the regions that a former process left in it.
+   *
+   * @param fabric the caller closes it after this object
+   * @param self the address at which the fabric listens, for other hosts and for this one itself;
+   *     it has to listen until this object is closed
+   * @param buffers makes the buffers of {@link #newBuffer}, of a capacity in bytes
+   * @throws IOException if the directory cannot be used, or another process uses it
+   */
+  @MustBeClosed
+  public static LentMemory open(
+      LentMemoryOptions options,
+      Fabric fabric,
+      InetSocketAddress self,
+      IntFunction<TransferBuffer> buffers)
+      throws IOException {
+    return open(options, fabric, self, buffers, InstantSource.system());
+  }
+
+  @MustBeClosed
+  @SuppressWarnings("MustBeClosedChecker") // both are closed by the result, or here
+  public static LentMemory open(
+      LentMemoryOptions options,
+      Fabric fabric,
+      InetSocketAddress self,
+      IntFunction<TransferBuffer> buffers,
+      InstantSource clock)
+      throws IOException {
+    MemoryDirectory directory = MemoryDirectory.lock(options.directory());
+    @Nullable SlotTable slots = null;
+    boolean done = false;
+    try {
+      slots = SlotTable.open(options.directory().resolve(MemoryDirectory.SLOTS), fabric);
+      BackingFiles files = new BackingFiles(options.files(), options.hugePages());
+      LoopbackAtomics loopback = new LoopbackAtomics(fabric, self);
+      RegionContext host =
+          new RegionContext(
+              files,
+              new Budget(options.budgetBytes()),
+              new MappedChunks(files, options.maxMappings()),
+              new Exposures(fabric, options.pinBudgetBytes(), options.maxExposures()),
+              new Allowances(),
+              fabric.limits().atomics(),
+              loopback,
+              new LingeringMappings());
+      LentMemory memory = new LentMemory(directory, slots, host, loopback, fabric, buffers, clock);
+      memory.recover(options.files());
+      if (options.hugePages()) {
+        memory.hugePages.start();
+      }
+      done = true;
+      return memory;
+    } finally {
+      if (!done) {
+        if (slots != null) {
+          slots.close();
+        }
+        directory.close();
+      }
+    }
+  }
+
+  /**
+   * Finds the regions of the former process. Each region has a slot, and a file if it has ever held
+   * memory. The slot of a region that has lost its memory is freed, and a file without a slot is
+   * deleted.
+   */
+  private void recover(Path files) throws IOException {
+    Set<InodeId> withFile = filesFound(files);
+    for (RegionSlot slot : slots.occupiedSlots()) {
+      InodeId inode = slot.inode();
+      boolean hasFile = withFile.contains(inode);
+      boolean isKnown = regions.containsKey(inode) || held.has(inode);
+      if (isKnown || (!hasFile && slot.allocatedBytes() != 0)) {
+        LOG.warn("Region {} has lost its memory", inode);
+        directory.coverNothing();
+        slots.vacate(slot);
+        continue;
+      }
+      if (slot.state() == Slot.IS_COPY) {
+        held.recover(slot);
+        continue;
+      }
+      LentRegion region = new LentRegion(inode, slot, host, clock);
+      if (hasFile && region.recover()) {
+        stillUsed.add(inode);
+      }
+      if (slot.state() != Slot.ALONE) {
+        region.transit().recover();
+      }
+      regions.put(inode, region);
+    }
+    withFile.removeAll(regions.keySet());
+    withFile.removeAll(held.all().keySet());
+    for (InodeId orphan : withFile) {
+      LOG.debug("removing the memory of region {}, which has no slot", orphan);
+      directory.coverNothing();
+      host.files().delete(orphan);
+    }
+    if (!regions.isEmpty()) {
+      LOG.info(
+          "Found {} regions with {} bytes in {}",
+          regions.size(),
+          host.budget().usedBytes(),
+          directory.path());
+    }
+  }
+
+  private static Set<InodeId> filesFound(Path files) throws IOException {
+    Set<InodeId> found = new HashSet<>();
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(files)) {
+      for (Path entry : entries) {
+        String name = String.valueOf(entry.getFileName());
+        if (BackingFiles.isRegionName(name)) {
+          found.add(BackingFiles.inodeOf(name));
+        }
+      }
+    }
+    return found;
+  }
+
+  /**
+   * Changes when this process starts again. Everything that it gave out to other hosts before is
+   * then invalid.
+   */
+  public long generation() {
+    return generation;
+  }
+
+  /**
+   * The files that programs of this host had open or mapped when the former process ended, and
+   * still had when this process began.
+   */
+  public Set<InodeId> stillUsed() {
+    return Set.copyOf(stillUsed);
+  }
+
+  /** As {@link RegionRecovery#settle}, for all regions. To be called once, before they are used. */
+  public void settleMoves(FileHomes homes) {
+    regions.forEach(new RegionRecovery(this, homes)::settle);
+  }
+
+  @Override
+  public boolean isUsedByKernel(InodeId inode) {
+    LentRegion region = regions.get(inode);
+    return region != null && region.isUsedByKernel();
+  }
+
+  HugePageMaker hugePages() {
+    return hugePages;
+  }
+
+  /** Memory into which other hosts put the bytes that this host is to write for them. */
+  public Staging staging() {
+    return staging;
+  }
+
+  public SmallFileReplies smallFiles() {
+    return smallFiles;
+  }
+
+  /**
+   * Whether this host must change a region's size with its device once another host has attached to
+   * the region.
+   */
+  public boolean sharesSizesByDevice() {
+    return host.atomics() == Atomics.DEVICE;
+  }
+
+  /**
+   * Where another host reaches the region's slot.
+   *
+   * @param access the most that the host's key may permit
+   */
+  public SlotTable.Place slotPlace(LentRegion region, Access access) {
+    RegionSlot slot = region.slot();
+    return access != Access.REMOTE_WRITE
+        ? slots.readable(slot, access)
+        : new SlotTable.Place(slot.remoteAddress(), slot.remoteKey());
+  }
+
+  /**
+   * Returns a region, or fails with EIO if it is not here, and with EAGAIN if this host is just
+   * becoming its home.
+   */
+  public LentRegion find(InodeId inode) {
+    LentRegion region = regions.get(inode);
+    if (region == null) {
+      if (held.isReplacingHome(inode)) {
+        throw new FsException(Errno.EAGAIN, "this host is becoming the home of region " + inode);
+      }
+      region = regions.get(inode); // it may have become so in between
+    }
+    if (region == null) {
+      throw new FsException(Errno.EIO, "region " + inode + " is lost: its home does not have it");
+    }
+    return region;
+  }
+
+  public @Nullable LentRegion findOrNull(InodeId inode) {
+    return regions.get(inode);
+  }
+
+  /** Makes the region of a new file, if there is none yet. */
+  public void make(InodeId inode) {
+    var unused = findOrMake(inode);
+  }
+
+  public LentRegion findOrMake(InodeId inode) {
+    checkInode(inode);
+    LentRegion found = regions.get(inode);
+    if (found != null) {
+      return found;
+    }
+    synchronized (held) { // a copy has the same file as a region would
+      return held.has(inode) || held.isReplacingHome(inode)
+          ? find(inode)
+          : regions.computeIfAbsent(inode, this::newRegion);
+    }
+  }
+
+  private LentRegion newRegion(InodeId inode) {
+    if (closed) {
+      throw new FsException(Errno.EIO, "the home is shutting down");
+    }
+    if (ended.contains(inode)) {
+      throw new FsException(Errno.EIO, "region " + inode + " was ended");
+    }
+    return new LentRegion(inode, slots.occupy(inode, clock.instant()), host, clock);
+  }
+
+  /**
+   * Makes the region of a file that moves here, for this thread alone. What this home had of the
+   * file before does not count any more.
+   */
+  public LentRegion makeArriving(InodeId inode) {
+    drop(inode);
+    LentRegion region = newRegion(inode);
+    region.transit().arrive();
+    LentRegion other = regions.putIfAbsent(inode, region);
+    if (other != null) {
+      region.drop(slots, false);
+      throw new FsException(Errno.EBUSY, "the file is being moved here already");
+    }
+    return region;
+  }
+
+  /** 0 marks a free slot. */
+  private static void checkInode(InodeId inode) {
+    if (inode.value() == 0) {
+      throw new FsException(Errno.EINVAL, "0 is no inode");
+    }
+  }
+
+  @Override
+  @MustBeClosed
+  public Region open(InodeId inode, NodeId home, boolean mayBeNew) {
+    return LocalRegion.patient(mayBeNew ? findOrMake(inode) : find(inode), traffic);
+  }
+
+  @Override
+  public RegionStat stat(InodeId inode, NodeId home) {
+    return find(inode).stat();
+  }
+
+  @Override
+  public void drop(InodeId inode, NodeId home) {
+    drop(inode);
+  }
+
+  @Override
+  public void end(InodeId inode) {
+    ended.add(inode);
+    drop(inode, true);
+  }
+
+  public MemoryDirectory directory() {
+    return directory;
+  }
+
+  /** Whether this host has a region or a copy of the file. */
+  public boolean hasBytesOf(InodeId inode) {
+    synchronized (held) {
+      return held.has(inode) || held.isReplacingHome(inode) || regions.containsKey(inode);
+    }
+  }
+
+  /** To be asked only for a file of this home. Its writer may have ended before it came here. */
+  public boolean wasNeverWritten(InodeId inode) {
+    return findOrNull(inode) == null && directory.covers(inode) && !hasBytesOf(inode);
+  }
+
+  public BackupReplicas heldCopies() {
+    return held;
+  }
+
+  /** From now on, regions can have copies at other hosts. */
+  public void keepCopiesBy(Replicator keeper) {
+    copies = keeper;
+  }
+
+  public boolean hasCopies(InodeId inode) {
+    LentRegion region = regions.get(inode);
+    return region != null && region.changes().copies() != null;
+  }
+
+  /** EOPNOTSUPP until this host can reach others. */
+  public Replicator keeper() {
+    Replicator keeper = copies;
+    if (keeper == null) {
+      throw new FsException(Errno.EOPNOTSUPP, "this host cannot make copies");
+    }
+    return keeper;
+  }
+
+  @Override
+  public void keepCopies(InodeId inode, NodeId home, int wanted) {
+    keeper().keep(inode, wanted);
+  }
+
+  @Override
+  public void replaceLost(InodeId inode, NodeId copy) {
+    Replicator keeper = copies;
+    if (keeper != null) {
+      keeper.succession().replaceLost(inode);
+    }
+  }
+
+  /** Whether this host has no bytes of a region of which it should be the home. */
+  public boolean isMissing(InodeId inode) {
+    synchronized (held) {
+      if (held.has(inode)) {
+        keeper().succession().expect(inode);
+        return false;
+      }
+      return !held.isReplacingHome(inode) && findOrNull(inode) == null;
+    }
+  }
+
+  /** Compares a part of a region with its copies. */
+  public CopiesChecked compareCopies(InodeId inode, long from) {
+    Replicator keeper = copies;
+    return keeper == null ? CopiesChecked.getDefaultInstance() : keeper.compare(inode, from);
+  }
+
+  /** Begins a copy of another home's region. What this host had of the file does not count. */
+  public void makeCopy(InodeId inode, long number, NodeId home) {
+    checkInode(inode);
+    if (closed || number == 0) {
+      throw new FsException(Errno.EIO, "no copy can be made now");
+    }
+    if (draining) {
+      throw new FsException(Errno.ENOSPC, "the other host is being drained");
+    }
+    if (held.isOfAnother(inode, home)
+        || held.isReplacingHome(inode)
+        || regions.containsKey(inode)) {
+      keeper().requireHome(inode, home);
+    }
+    synchronized (held) {
+      LentRegion former = regions.get(inode);
+      if (former != null) {
+        abandon(inode, former);
+      }
+      held.make(inode, number, home);
+    }
+    keeper().start();
+  }
+
+  /**
+   * Makes a region of the copy that this host has of it, because this host is the home now.
+   *
+   * @param equal as in {@code InheritedBackups#add}
+   * @return false if there is no copy
+   */
+  public boolean replaceHome(Attributes file, boolean equal) {
+    InodeId inode = file.inode();
+    LentRegion region = held.replaceHome(inode, host);
+    try {
+      if (region != null) {
+        region.lentSlot().noEarlierThan(file.ctime());
+        Replicator.logged(region.shape()::trim);
+        keeper().inherit(region, file, equal, () -> regions.put(inode, region));
+      }
+      return region != null;
+    } finally {
+      held.replacesNoHome(inode); // any more
+    }
+  }
+
+  /** Keeps a region as a copy, because a host that had a copy is the home now. */
+  public void keepAsCopy(InodeId inode, LentRegion region) {
+    synchronized (held) {
+      remove(inode, region, false, () -> held.keep(region));
+    }
+  }
+
+  /** Frees a region that has another home now. Its copies belong to that home. */
+  public void abandon(InodeId inode, LentRegion region) {
+    synchronized (held) {
+      remove(inode, region, false, () -> region.drop(slots, false));
+    }
+  }
+
+  /**
+   * Frees everything that a deleted inode holds here. Hosts that have it open get EIO. Does nothing
+   * if there is no such region.
+   */
+  public void drop(InodeId inode) {
+    drop(inode, false);
+  }
+
+  private void drop(InodeId inode, boolean open) {
+    held.drop(inode);
+    Replicator keeper = copies;
+    if (keeper != null) {
+      keeper.inventory().forget(inode);
+    }
+    LentRegion region = regions.get(inode);
+    if (region != null) {
+      remove(inode, region, true, () -> region.drop(slots, open));
+    }
+  }
+
+  /**
+   * @param deleted as in {@link PrimaryReplica#close}
+   * @param end ends the region, unless another thread has removed it
+   */
+  private void remove(InodeId inode, LentRegion region, boolean deleted, Runnable end) {
+    if (regions.remove(inode, region)) {
+      PrimaryReplica copied = region.changes().copies();
+      if (copied != null) {
+        keeper().dropped(copied, deleted);
+      }
+      end.run();
+      region.changes().copies(null); // who has it open now hears that it is gone
+      host.allowances().forget(inode);
+    }
+  }
+
+  @Override
+  @MustBeClosed
+  @SuppressWarnings("MustBeClosedChecker")
+  public TransferBuffer newBuffer(int bytes) {
+    return buffers.apply(bytes);
+  }
+
+  /**
+   * From now on, quotas may limit the memory of files, until {@link #quotasChanged} says that they
+   * do not.
+   *
+   * @param patience how long programs of this host wait for the service; null: without limit
+   */
+  public void limitBy(AllowanceService metadata, @Nullable Duration patience) {
+    host.allowances().waitFor(patience);
+    host.allowances().limit(0, metadata);
+  }
+
+  /**
+   * For a host that is shutting down: writes that need the metadata service because of a quota fail
+   * with ETIMEDOUT if it has not answered after this time.
+   */
+  public void giveUpAfter(Duration limit) {
+    host.allowances().giveUpAfter(limit);
+  }
+
+  /**
+   * Reports what the files use whose memory is limited now.
+   *
+   * @param version of the quotas
+   * @param metadata null: no quota limits the memory of files
+   */
+  public void quotasChanged(long version, @Nullable AllowanceService metadata) {
+    if (metadata == null) {
+      host.allowances().unlimit();
+      return;
+    }
+    host.allowances().limit(version, metadata);
+    for (InodeId inode : metadata.unsettled()) {
+      LentRegion region = regions.get(inode);
+      if (region == null) {
+        AllowanceService.Allowance unused = metadata.request(inode, 0, 0, 0);
+      } else {
+        host.allowances().giveBack(region.lentSlot());
+      }
+    }
+  }
+
+  /**
+   * Compares the memory that files use with what counts for quotas.
+   *
+   * @param repair whether to report what differs
+   */
+  public AllowanceCheck checkAllowances(boolean repair) {
+    AllowanceService metadata = host.allowances().service();
+    AllowanceCheck check = new AllowanceCheck(this, host.allowances(), metadata, repair);
+    check.run();
+    return check;
+  }
+
+  /**
+   * What programs of this host have read and written here, without what their kernel did itself.
+   */
+  public ByteCounts traffic() {
+    return traffic;
+  }
+
+  /** The regions that hold the most memory, in bytes, the largest first. */
+  public List<Map.Entry<InodeId, Long>> largest(int most) {
+    PriorityQueue<Map.Entry<InodeId, Long>> found =
+        new PriorityQueue<>(Map.Entry.comparingByValue());
+    regions.forEach(
+        (inode, region) -> {
+          found.add(Map.entry(inode, region.slot().allocatedBytes()));
+          if (found.size() > most) {
+            found.remove();
+          }
+        });
+    return found.stream().sorted(Map.Entry.<InodeId, Long>comparingByValue().reversed()).toList();
+  }
+
+  @Override
+  public boolean hasRoom() {
+    return Regions.hasRoom(offeredBytes(), host.budget().usedBytes());
+  }
+
+  @Override
+  public boolean hasRoomToGrow() {
+    return offeredBytes() - host.budget().usedBytes() >= host.budget().limitBytes() / 4;
+  }
+
+  /** While this host is being drained, new files and files that move go to other hosts. */
+  public void takeNoFiles(boolean draining) {
+    this.draining = draining;
+  }
+
+  /** Some of the files of which this host has bytes, as their home or as a copy. */
+  public List<InodeId> someFiles(int most) {
+    return Stream.concat(regions.keySet().stream(), held.all().keySet().stream())
+        .limit(most)
+        .toList();
+  }
+
+  /** The memory that this host offers to files, with what they use already. */
+  public long offeredBytes() {
+    return draining ? host.budget().usedBytes() : host.budget().limitBytes();
+  }
+
+  public LentStatus status() {
+    return new LentStatus(
+        generation,
+        regions.size(),
+        host.budget().usedBytes(),
+        host.budget().limitBytes(),
+        host.exposures().count(),
+        host.exposures().pinnedBytes(),
+        host.pieces().count());
+  }
+
+  /** Waits for copies in progress, ends all exposures, and leaves the regions to the next start. */
+  @Override
+  public void close() {
+    if (closed) {
+      return;
+    }
+    closed = true;
+    hugePages.close();
+    host.allowances().close();
+    host.leftMappings().close();
+    regions.values().forEach(LentRegion::leave);
+    held.close();
+    regions.clear();
+    loopback.close();
+    staging.close();
+    smallFiles.close();
+    host.exposures().close();
+    host.pieces().close();
+    slots.close();
+    directory.close();
+  }
+}

@@ -1,0 +1,58 @@
+package io.regionfs.store;
+
+import java.nio.file.Path;
+
+/**
+ * How much memory a host lends, and where that memory is.
+ *
+ * @param directory on tmpfs, used by this node alone, created if missing; its regions outlive the
+ *     process
+ * @param files where the regions' bytes are: {@code directory}, or a directory below it that is a
+ *     tmpfs of its own
+ * @param budgetBytes most bytes of all regions; beyond that, allocation fails with ENOSPC
+ * @param hugePages whether to make huge pages of ranges that hold memory throughout, if the tmpfs
+ *     allows huge pages
+ * @param pinBudgetBytes most bytes registered for other hosts at once
+ * @param maxExposures most exposures at once
+ * @param maxMappings most chunks mapped at once, which should be more than {@code maxExposures};
+ *     the kernel allows 65,530 mappings in a process (vm.max_map_count), and the JVM needs some
+ */
+public record LentMemoryOptions(
+    Path directory,
+    Path files,
+    long budgetBytes,
+    boolean hugePages,
+    long pinBudgetBytes,
+    int maxExposures,
+    int maxMappings) {
+  public static final int DEFAULT_MAX_EXPOSURES = 8 << 10;
+  public static final int DEFAULT_MAX_MAPPINGS = 16 << 10;
+
+  public LentMemoryOptions {
+    if (budgetBytes < 0) {
+      throw new IllegalArgumentException("budgetBytes must not be negative: " + budgetBytes);
+    }
+    if (pinBudgetBytes < 2 * Pages.BYTES) {
+      throw new IllegalArgumentException(
+          "pinBudgetBytes must be at least two pages: " + pinBudgetBytes);
+    }
+    if (maxExposures < 2 || maxMappings < 1) {
+      throw new IllegalArgumentException(
+          "maxExposures must be at least 2 and maxMappings 1: "
+              + maxExposures
+              + ", "
+              + maxMappings);
+    }
+  }
+
+  /** With the regions' bytes in the directory itself. */
+  public LentMemoryOptions(
+      Path directory, long budgetBytes, long pinBudgetBytes, int maxExposures, int maxMappings) {
+    this(directory, directory, budgetBytes, false, pinBudgetBytes, maxExposures, maxMappings);
+  }
+
+  /** With the usual limits of exposures and mappings. */
+  public LentMemoryOptions(Path directory, long budgetBytes, long pinBudgetBytes) {
+    this(directory, budgetBytes, pinBudgetBytes, DEFAULT_MAX_EXPOSURES, DEFAULT_MAX_MAPPINGS);
+  }
+}

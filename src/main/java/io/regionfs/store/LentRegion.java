@@ -1,0 +1,519 @@
+package io.regionfs.store;
+
+import io.regionfs.data.BackingFile;
+import io.regionfs.data.OffsetChecks;
+import io.regionfs.data.ReadSink;
+import io.regionfs.data.Slot;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.RegionStat;
+import io.regionfs.store.passthrough.LentFile;
+import io.regionfs.store.passthrough.PassthroughMode;
+import io.regionfs.store.passthrough.PassthroughTracker;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A region at its home, for the programs of this host and for the calls of other hosts.
+ *
+ * <p>Its lock is held shared to touch bytes, and exclusive to allocate or free memory. Other hosts
+ * touch exposed memory without this lock. So the exposures are closed before memory is freed.
+ *
+ * <p>Bytes beyond the size are zeros, unless a writer of another host has stored them and not yet
+ * swapped the size. If that writer has died, they stay. So they are cleared before the size is
+ * moved over them.
+ */
+public final class LentRegion {
+  /** Most exposures in one answer: it must fit a message. */
+  public static final int MAX_EXPOSURES = 64;
+
+  /** The {@link #memoryMark} of a region that holds too little memory for a huge page. */
+  static final long NOTHING_HUGE = 0;
+
+  private final InodeId inode;
+
+  /** Tells this region from others of the same inode, here or at other homes. */
+  private final long id = ThreadLocalRandom.current().nextLong();
+
+  private final RegionSlot slot;
+  private final RegionContext host;
+  private final RegionMemory memory;
+  private final AppendLock appendTurn = new AppendLock();
+  private final RegionLock lock;
+  private final LentSlot lentSlot;
+  private final LocalPageWriter overwrites;
+  private final RegionShape shape;
+  private final LentWords words;
+  private final PassthroughTracker kernelUse;
+  private final RegionTransit transit;
+  private final RegionChanges changes;
+  private final RegionReaders readers = new RegionReaders();
+
+  public LentRegion(InodeId inode, RegionSlot slot, RegionContext host, InstantSource clock) {
+    this(inode, slot, host, clock, new KnownAppends());
+  }
+
+  /**
+   * @param appends that were made to the region before this object
+   */
+  public LentRegion(
+      InodeId inode,
+      RegionSlot slot,
+      RegionContext host,
+      InstantSource clock,
+      KnownAppends appends) {
+    this.changes = new RegionChanges(this, appends, slot.state() == Slot.IS_COPY);
+    this.inode = inode;
+    this.slot = slot;
+    this.host = host;
+    this.memory = new RegionMemory(inode, slot, host);
+    this.lock = new RegionLock(inode, memory);
+    this.lentSlot = new LentSlot(slot, lock, host, clock);
+    this.overwrites = new LocalPageWriter(slot, memory, lock, lentSlot);
+    this.shape = new RegionShape(slot, memory, lock, lentSlot);
+    this.words = new LentWords(slot, memory, lock, lentSlot, host);
+    this.kernelUse = new PassthroughTracker(slot, memory, lock, lentSlot, shape, clock);
+    this.transit = new RegionTransit(slot, memory, lock, lentSlot);
+  }
+
+  /** The way to change the region for everybody but {@code PrimaryReplica}. */
+  public RegionChanges changes() {
+    return changes;
+  }
+
+  public RegionReaders readers() {
+    return readers;
+  }
+
+  /** A random number. It is another one when the region has left this home and come back. */
+  public long id() {
+    return id;
+  }
+
+  public RegionSlot slot() {
+    return slot;
+  }
+
+  /** Operations that need only the slot. */
+  public LentSlot lentSlot() {
+    return lentSlot;
+  }
+
+  public RegionStat stat() {
+    return lentSlot.stat();
+  }
+
+  public LocalPageWriter overwrites() {
+    return overwrites;
+  }
+
+  /** Operations that allocate and free memory. */
+  public RegionShape shape() {
+    return shape;
+  }
+
+  /** Atomic changes of single words. */
+  LentWords words() {
+    return words;
+  }
+
+  public AppendLock appendTurn() {
+    return appendTurn;
+  }
+
+  /**
+   * Takes over the slot and the file of a former process. To be called before other threads know
+   * the region.
+   *
+   * @return whether programs still use the file, which they opened in the mount of the former
+   *     process
+   */
+  public boolean recover() {
+    memory.recover();
+    if (!slot.isDirect() || slot.isMoving()) {
+      return false;
+    }
+    boolean used = kernelUse.recover(host.files().length(inode));
+    if (used) {
+      host.leftMappings().add(kernelUse);
+    }
+    return used;
+  }
+
+  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    lock.shared();
+    try {
+      PassthroughMode direct = lentSlot.direct();
+      if (direct != null && !direct.readsMemory(offset, length)) {
+        requireStaging(length, staging);
+        sink.accept(staging.address(), direct.read(offset, length, staging.address()));
+        return;
+      }
+      int bytes = (int) Math.max(0, Math.min(length, slot.size() - offset));
+      if (bytes == 0) {
+        sink.accept(staging.address(), 0);
+      } else {
+        memory.bytes().read(offset, bytes, staging, sink);
+      }
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  /**
+   * All bytes of a region that nobody writes. Null if it has more than {@code most}, or if programs
+   * of this host may change it through the kernel.
+   */
+  public byte @Nullable [] copy(int most) {
+    if (!lock.sharedIfAlive()) {
+      return null;
+    }
+    try {
+      long size = slot.size();
+      return lentSlot.direct() != null
+              || size > most
+              || lock.refusesEverything()
+              || !changes.mayBeRead()
+          ? null
+          : host.files().read(inode, (int) size);
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  public void write(long offset, long length, MemoryBytes.Source source) {
+    lockToStore(offset, length);
+    try {
+      store(offset, length, source);
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  /** Writes at the end and returns the offset. The caller has the turn to append. */
+  public long append(long length, MemoryBytes.Source source) {
+    while (true) {
+      long end = slot.size();
+      OffsetChecks.checkWrite(end, length);
+      lockToStore(end, length);
+      try {
+        PassthroughMode direct = lentSlot.direct();
+        if (direct != null) {
+          return direct.append(length, source);
+        }
+        // The shared lock prevents a shrink. Other hosts may still extend the file by plain writes,
+        // which do not wait for an append.
+        if (slot.size() == end) {
+          store(end, length, source);
+          return end;
+        }
+      } finally {
+        lock.unlockShared();
+      }
+    }
+  }
+
+  private static void requireStaging(int length, TransferBuffer staging) {
+    if (length > staging.capacity()) {
+      throw new IllegalArgumentException("staging holds less than " + length + " bytes");
+    }
+  }
+
+  private void store(long offset, long length, MemoryBytes.Source source) {
+    PassthroughMode direct = lentSlot.direct();
+    if (direct != null) {
+      direct.write(offset, length, source);
+      return;
+    }
+    memory.bytes().write(offset, length, source);
+    lentSlot.touch();
+    slot.growTo(offset + length);
+  }
+
+  /**
+   * Takes the shared lock. Unless the region is direct, the range then has memory, and the bytes
+   * between the size and the range are zeros.
+   */
+  private void lockToStore(long offset, long length) {
+    Boolean unused = lentSlot.withAllowance(() -> tryLockToStore(offset, length));
+  }
+
+  /** Makes sure that a later write of this range finds memory. Nobody can see this. */
+  public void reserve(long offset, long length) {
+    lockToStore(offset, length);
+    lock.unlockShared();
+  }
+
+  /**
+   * The mapped chunk that contains an offset, in use until the caller releases it. For the thread
+   * that takes over the region: nobody else can free the memory then.
+   */
+  public MappedChunk chunkAt(long offset) {
+    return memory.use(MappedChunk.indexOf(offset));
+  }
+
+  /** The first byte at or after an offset that is in memory; −1 if there is none. */
+  public long nextData(long offset) {
+    lock.shared();
+    try {
+      long found = memory.extents().nextMember(offset);
+      return found < slot.size() ? found : -1;
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  /** Waits until all reads of this host have ended that are in progress. */
+  public void awaitReads() {
+    lock.exclusive();
+    lock.unlockExclusive();
+  }
+
+  /** Closes all exposures. */
+  public void withdraw() {
+    lock.exclusive();
+    try {
+      memory.closeExposures(0, Long.MAX_VALUE);
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  /** What other hosts know of the region does not suffice to change it any more. */
+  public void fence() {
+    lock.exclusive();
+    try {
+      memory.closeWritableExposures();
+      slot.shrinkTo(Long.MAX_VALUE);
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  private boolean tryLockToStore(long offset, long length) {
+    lock.sharedToWrite();
+    if (lentSlot.direct() != null
+        || (memory.extents().contains(offset, offset + length) && shape.isCleanTo(offset))) {
+      return true;
+    }
+    lock.unlockShared();
+    lock.exclusiveToWrite();
+    try {
+      if (lentSlot.direct() == null) {
+        memory.allocate(offset, offset + length);
+        shape.cleanTo(offset);
+      }
+      lock.sharedToo();
+      return true;
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  public long seek(long offset, boolean hole) {
+    lock.shared();
+    try {
+      PassthroughMode direct = lentSlot.direct();
+      long size = direct != null ? direct.sync() : slot.size();
+      long found = -1;
+      if (direct != null) {
+        found = direct.seek(offset, hole);
+      } else if (offset < size) {
+        found = hole ? memory.extents().nextGap(offset) : memory.extents().nextMember(offset);
+      }
+      if (found < 0 || (!hole && found >= size)) {
+        throw new FsException(Errno.ENXIO, "nothing to be found from " + offset);
+      }
+      return Math.min(found, size);
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  /** A number that changes when pages get memory, or {@link #NOTHING_HUGE}. */
+  long memoryMark() {
+    if (!memory.isLoaded() || !lock.sharedIfAlive()) {
+      return NOTHING_HUGE;
+    }
+    try {
+      PassthroughMode direct = lentSlot.direct();
+      long bytes = direct != null ? direct.heldBytes() : slot.allocatedBytes();
+      if (bytes < Pages.HUGE_BYTES) {
+        return NOTHING_HUGE;
+      }
+      return direct != null ? -bytes : memory.changes();
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  /**
+   * Makes a huge page of the next aligned range that holds memory throughout, as {@link
+   * RegionMemory#collapse} does. Returns where the range ends, or −1 if there is none.
+   */
+  long collapseNext(long offset) {
+    lock.shared();
+    try {
+      PassthroughMode direct = lentSlot.direct();
+      ExtentSet extents = memory.extents();
+      long end = offset;
+      while (true) {
+        long start = direct != null ? direct.seek(end, false) : extents.nextMember(end);
+        if (start < 0) {
+          return -1;
+        }
+        end = direct != null ? direct.seek(start, true) : extents.nextGap(start);
+        long first = Pages.upHuge(start);
+        if (end - first >= Pages.HUGE_BYTES) {
+          memory.collapse(first);
+          return first + Pages.HUGE_BYTES;
+        }
+        if (end <= start) {
+          return -1; // the file became shorter
+        }
+      }
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  /**
+   * Exposures of a range, in the order of their offsets and complete up to {@code coveredTo}, and
+   * perhaps of other ranges.
+   */
+  public record Exposed(List<Exposure> exposures, long coveredTo) {}
+
+  /** Exposes the memory in a range. For a writer, the whole range gets memory first. */
+  public Exposed expose(long offset, long length, Wanted wanted) {
+    return lentSlot.withAllowance(() -> tryExpose(offset, length, wanted));
+  }
+
+  private Exposed tryExpose(long offset, long length, Wanted wanted) {
+    long end = offset + length;
+    long pinBytesPerAnswer = host.exposures().pinBudgetBytes() / 2;
+    if (wanted.writes()) {
+      lock.exclusiveToWrite();
+    } else {
+      lock.exclusive();
+    }
+    try {
+      long limit = Long.MAX_VALUE;
+      PassthroughMode direct = lentSlot.direct();
+      boolean grows = !memory.extents().contains(offset, end);
+      if (direct != null) {
+        limit = direct.prepare(offset, end, wanted.writes());
+      } else if (wanted.writes()) {
+        memory.allocate(offset, end);
+      }
+      List<Exposure> exposures = new ArrayList<>();
+      long pinned = 0;
+      long at = memory.extents().nextMember(offset);
+      while (at >= 0 && at < Math.min(end, limit)) {
+        // With more, the last exposures of an answer could evict the first ones.
+        if (exposures.size() == MAX_EXPOSURES || pinned >= pinBytesPerAnswer) {
+          return new Exposed(exposures, at);
+        }
+        Exposure exposure = memory.exposeAround(at, wanted, limit);
+        exposures.add(exposure);
+        pinned += exposure.length();
+        at = memory.extents().nextMember(exposure.end());
+      }
+      if (direct == null && !grows && exposures.size() == 1) {
+        memory.exposeNeighbours(exposures, MAX_EXPOSURES, pinBytesPerAnswer, wanted);
+      }
+      return new Exposed(exposures, end);
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  /**
+   * Returns the file for the kernel, or null if the kernel has it already. Null also if a quota
+   * limits the memory of the file, because the kernel would not ask for an allowance, and if the
+   * file should have copies, because the kernel would not change them.
+   */
+  @Nullable BackingFile passThrough() {
+    if (changes.areCopiesWanted() || host.allowances().isLimited(lentSlot)) {
+      return null;
+    }
+    PassthroughMode mode = kernelUse.begin();
+    return mode == null ? null : new LentFile(this, mode);
+  }
+
+  /** To be called when the kernel has closed the file. Mappings may still use it. */
+  public void endPassThrough(PassthroughMode mode) {
+    if (!kernelUse.end(mode)) {
+      host.leftMappings().add(kernelUse);
+    }
+  }
+
+  /** Whether any program of this host has the file open or mapped through the kernel. */
+  boolean isUsedByKernel() {
+    return kernelUse.isUsed();
+  }
+
+  public int exposureCount() {
+    return memory.exposureCount();
+  }
+
+  public long pinnedBytes() {
+    return memory.pinnedBytes();
+  }
+
+  /** What a move to another home does with this region. */
+  public RegionTransit transit() {
+    return transit;
+  }
+
+  /**
+   * Waits until no thread uses the region, closes the exposures, and frees everything.
+   *
+   * @param open see {@link RegionMemory#drop}
+   */
+  public void drop(SlotTable slots, boolean open) {
+    boolean lived = lock.exclusiveToEnd();
+    try {
+      if (lived) {
+        memory.closeExposures(0, Long.MAX_VALUE);
+        kernelUse.drop();
+        memory.drop(open);
+        slots.vacate(slot);
+      }
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  /** Ends this object, and leaves the slot and the memory to another one. */
+  public void handOn() {
+    boolean lived = lock.exclusiveToEnd();
+    try {
+      if (lived) {
+        memory.closeExposures(0, Long.MAX_VALUE);
+        memory.unmap();
+        memory.recount(0);
+      }
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  /** Ends all use of the memory in this process, and leaves the memory to the next process. */
+  public void leave() {
+    boolean lived = lock.exclusiveToEnd();
+    try {
+      if (lived) {
+        kernelUse.leave();
+        memory.closeExposures(0, Long.MAX_VALUE);
+        memory.unmap();
+      }
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+}

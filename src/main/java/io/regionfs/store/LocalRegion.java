@@ -1,0 +1,209 @@
+package io.regionfs.store;
+
+import io.regionfs.data.BackingFile;
+import io.regionfs.data.ByteCounts;
+import io.regionfs.data.MappedBuffer;
+import io.regionfs.data.OffsetChecks;
+import io.regionfs.data.PageRuns;
+import io.regionfs.data.ReadSink;
+import io.regionfs.data.Region;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.FsException;
+import io.regionfs.model.RegionStat;
+import java.time.Instant;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An open region whose home is this host. Its operations copy memory and need no transfers. It
+ * holds no resources, so closing it does nothing. When the region is deleted, its operations fail
+ * with EIO.
+ */
+public final class LocalRegion implements Region {
+  private final LentRegion region;
+
+  /** Whether to wait for the metadata service if a quota may limit the file's memory. */
+  private final boolean patient;
+
+  private final ByteCounts counts;
+
+  private LocalRegion(LentRegion region, boolean patient, ByteCounts counts) {
+    this.region = region;
+    this.patient = patient;
+    this.counts = counts;
+  }
+
+  /** For other hosts. They repeat what fails with EAGAIN. */
+  public LocalRegion(LentRegion region) {
+    this(region, false, new ByteCounts());
+  }
+
+  /**
+   * For programs of this host.
+   *
+   * @param counts counts what they read and write
+   */
+  public static LocalRegion patient(LentRegion region, ByteCounts counts) {
+    return new LocalRegion(region, true, counts);
+  }
+
+  private <T> T allocating(Supplier<T> operation) {
+    long start = System.nanoTime();
+    while (true) {
+      try {
+        return operation.get();
+      } catch (FsException e) {
+        if (e.errno() != Errno.EAGAIN || !patient || region.lentSlot().isAboutToMove()) {
+          throw e;
+        }
+        region.lentSlot().checkPatience(start);
+      }
+    }
+  }
+
+  private void allocating(Runnable operation) {
+    Boolean unused =
+        allocating(
+            () -> {
+              operation.run();
+              return true;
+            });
+  }
+
+  @Override
+  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    OffsetChecks.checkOffset(offset);
+    OffsetChecks.checkOffset(length);
+    boolean[] done = {false};
+    while (!done[0]) {
+      region.changes().requireHome();
+      region.changes().endExclusiveWrites();
+      region.read(
+          offset,
+          length,
+          staging,
+          (address, bytes) -> {
+            if (region.changes().mayBeRead()) {
+              done[0] = true;
+              counts.read(bytes);
+              sink.accept(address, bytes);
+            }
+          });
+    }
+  }
+
+  @Override
+  public void write(long offset, TransferBuffer source, int position, int length) {
+    OffsetChecks.checkWrite(offset, length);
+    if (length > 0) {
+      allocating(() -> region.changes().write(offset, length, from(source, position, length)));
+      counts.written(length);
+    }
+  }
+
+  @Override
+  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
+    OffsetChecks.checkWrite(offset, runs.last());
+    long address = from(source, position, runs.last()).addressOrZero();
+    allocating(() -> region.changes().overwrite(offset, runs, address));
+    counts.written(runs.bytes());
+  }
+
+  @Override
+  public long append(TransferBuffer source, int position, int length) {
+    return append(source, position, length, 0);
+  }
+
+  @Override
+  public long append(TransferBuffer source, int position, int length, long id) {
+    OffsetChecks.checkOffset(length);
+    if (length == 0) {
+      return region.stat().size();
+    }
+    region.appendTurn().enter();
+    try {
+      long offset =
+          allocating(() -> region.changes().append(length, from(source, position, length), id));
+      counts.written(length);
+      return offset;
+    } finally {
+      region.appendTurn().leave();
+    }
+  }
+
+  /** Makes sure that a later write of this range finds memory. Nobody can see this. */
+  public void reserve(long offset, long length) {
+    allocating(() -> region.reserve(offset, length));
+  }
+
+  private static MemoryBytes.Source from(TransferBuffer source, int position, int length) {
+    if (position < 0 || length > source.capacity() - position) {
+      throw new IllegalArgumentException(
+          length + " bytes at " + position + " of a buffer of " + source.capacity());
+    }
+    return source instanceof MappedBuffer buffer
+        ? new RegisteredSource(buffer, position)
+        : new MemorySource(source.address() + position);
+  }
+
+  @Override
+  public @Nullable BackingFile passThrough() {
+    return region.passThrough();
+  }
+
+  @Override
+  public long sizeWordSeen() {
+    return region.slot().sizeWord().get();
+  }
+
+  @Override
+  public RegionStat stat() {
+    region.changes().requireHome();
+    return region.stat();
+  }
+
+  @Override
+  public void truncate(long size) {
+    OffsetChecks.checkSize(size);
+    region.changes().truncate(size);
+  }
+
+  @Override
+  public void extend(long size) {
+    OffsetChecks.checkSize(size);
+    region.changes().extend(size);
+  }
+
+  @Override
+  public Turn takeTurn() {
+    region.appendTurn().enter();
+    return () -> region.appendTurn().leave();
+  }
+
+  @Override
+  public void allocate(FallocateMode mode, long offset, long length) {
+    OffsetChecks.checkAllocation(offset, length);
+    allocating(() -> region.changes().allocate(mode, offset, length));
+  }
+
+  @Override
+  public void setModified(Instant mtime) {
+    region.changes().setModified(mtime);
+  }
+
+  @Override
+  public void noEarlierThan(Instant time) {
+    region.lentSlot().noEarlierThan(time);
+  }
+
+  @Override
+  public long seek(long offset, boolean hole) {
+    OffsetChecks.checkOffset(offset);
+    return region.seek(offset, hole);
+  }
+
+  @Override
+  public void close() {}
+}

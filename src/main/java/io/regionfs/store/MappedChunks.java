@@ -1,0 +1,115 @@
+package io.regionfs.store;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.concurrent.ConcurrentMap;
+
+/**
+ * The mapped chunks of all regions. Their number is limited, but chunks in use stay mapped even
+ * beyond the limit. Using a mapped chunk takes no lock. Mapping and eviction take the lock of this
+ * object. Eviction uses the clock algorithm, which approximates least recently used.
+ */
+final class MappedChunks implements AutoCloseable {
+  private final BackingFiles files;
+  private final int limit;
+
+  @GuardedBy("this")
+  private final LinkedHashSet<MappedChunk> mapped = new LinkedHashSet<>();
+
+  MappedChunks(BackingFiles files, int limit) {
+    this.files = files;
+    this.limit = limit;
+  }
+
+  synchronized int count() {
+    return mapped.size();
+  }
+
+  /**
+   * Returns a chunk of a region, which is mapped and in use until it is released. The caller holds
+   * the region's lock, and touches only pages that hold memory.
+   *
+   * @param pieces the region's mapped chunks by index
+   */
+  MappedChunk use(InodeId inode, ConcurrentMap<Integer, MappedChunk> pieces, int index) {
+    MappedChunk piece = pieces.get(index);
+    return piece != null && piece.tryUse() ? piece : map(inode, pieces, index);
+  }
+
+  private MappedChunk map(InodeId inode, ConcurrentMap<Integer, MappedChunk> pieces, int index) {
+    List<MappedChunk> victims = new ArrayList<>();
+    MappedChunk piece;
+    synchronized (this) {
+      piece = pieces.get(index);
+      if (piece != null && piece.tryUse()) {
+        return piece;
+      }
+      piece = new MappedChunk(pieces, index, mapOrEvict(inode, MappedChunk.start(index)));
+      if (!piece.tryUse()) {
+        throw new IllegalStateException("a new piece cannot be used");
+      }
+      evictDownTo(limit - 1, victims);
+      pieces.put(index, piece);
+      mapped.add(piece);
+    }
+    // Outside the lock, because unmapping a full chunk takes a while.
+    victims.forEach(MappedChunk::unmap);
+    return piece;
+  }
+
+  @GuardedBy("this")
+  private long mapOrEvict(InodeId inode, long offset) {
+    try {
+      return files.map(inode, offset, MappedChunk.BYTES);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOMEM) {
+        throw e;
+      }
+      // The kernel allows fewer mappings than configured: unmap half of the chunks, then try once
+      // more.
+      List<MappedChunk> victims = new ArrayList<>();
+      evictDownTo(mapped.size() / 2, victims);
+      victims.forEach(MappedChunk::unmap);
+      return files.map(inode, offset, MappedChunk.BYTES);
+    }
+  }
+
+  @GuardedBy("this")
+  private void evictDownTo(int target, List<MappedChunk> victims) {
+    // Two rounds, because in the first one all chunks may turn out to be recently used.
+    for (int steps = 2 * mapped.size(); mapped.size() > target && steps > 0; steps--) {
+      Iterator<MappedChunk> first = mapped.iterator();
+      MappedChunk piece = first.next();
+      first.remove();
+      if (!piece.wasRecent() && piece.tryRetire()) {
+        victims.add(piece);
+      } else {
+        mapped.add(piece);
+      }
+    }
+  }
+
+  /** Unmaps all chunks of a region. None of them may be in use. */
+  void unmapAll(ConcurrentMap<Integer, MappedChunk> pieces) {
+    List<MappedChunk> victims = new ArrayList<>(pieces.values());
+    synchronized (this) {
+      victims.removeIf(piece -> !piece.tryRetire());
+      victims.forEach(mapped::remove);
+    }
+    victims.forEach(MappedChunk::unmap);
+  }
+
+  /** Unmaps everything that is not in use. */
+  @Override
+  public synchronized void close() {
+    List<MappedChunk> victims = new ArrayList<>();
+    evictDownTo(0, victims);
+    victims.forEach(MappedChunk::unmap);
+  }
+}

@@ -1,0 +1,255 @@
+package io.regionfs.store;
+
+import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.OwnTmpfs;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A directory of lent memory. One process at a time owns it, by a lock on a file in it. The bytes
+ * of the regions are in the directory itself, or in a tmpfs that is mounted below it.
+ *
+ * <p>The lock file is empty, or holds an inode number (8 bytes). The directory <em>covers</em> the
+ * larger numbers: these files were created after it, and it has lost nothing since.
+ */
+public final class MemoryDirectory implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(MemoryDirectory.class);
+  private static final String LOCK = "lock";
+  public static final String SLOTS = "slots";
+  private static final long NOTHING_COVERED = Long.MAX_VALUE;
+
+  /** The slots while they are read from a copy on disk. */
+  public static final String UNFINISHED_SLOTS = "slots.new";
+
+  /** Commands of the node that the metadata service has not committed yet. */
+  public static final List<String> JOURNAL = List.of("commands.0", "commands.1");
+
+  /**
+   * Name of the directory, below the one with the lock, where a tmpfs for the bytes of regions may
+   * be mounted.
+   */
+  public static final String OWN_FILES = "bytes";
+
+  private final Path path;
+  private final FileChannel lockFile;
+
+  private volatile long coveredAfter = NOTHING_COVERED;
+
+  private MemoryDirectory(Path path, FileChannel lockFile) {
+    this.path = path;
+    this.lockFile = lockFile;
+  }
+
+  /**
+   * Makes the directory if missing, for its owner alone, and locks it.
+   *
+   * @throws IOException also if another process, or this one, has it open
+   */
+  @MustBeClosed
+  public static MemoryDirectory lock(Path path) throws IOException {
+    Files.createDirectories(
+        path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    FileChannel file = tryLock(path);
+    if (file == null) {
+      throw new IOException("the memory directory " + path + " is in use by another node");
+    }
+    MemoryDirectory directory = new MemoryDirectory(path, file);
+    try {
+      directory.readCover();
+    } catch (IOException e) {
+      directory.close();
+      throw e;
+    }
+    return directory;
+  }
+
+  private void readCover() throws IOException {
+    ByteBuffer number = ByteBuffer.allocate(Long.BYTES);
+    if (!Files.exists(path.resolve(SLOTS))) {
+      coverNothing();
+    } else if (lockFile.read(number, 0) == Long.BYTES) {
+      coveredAfter = number.getLong(0);
+    }
+  }
+
+  /** To be called before a loss of memory is cleaned up, which leaves no other trace of it. */
+  void coverNothing() throws IOException {
+    coveredAfter = NOTHING_COVERED;
+    lockFile.truncate(0);
+  }
+
+  /**
+   * Does nothing if the directory covers files already.
+   *
+   * @param last the largest inode number that the metadata service has given out
+   */
+  public void coverInodesAfter(long last) {
+    if (coveredAfter == NOTHING_COVERED) {
+      coveredAfter = last;
+      try {
+        lockFile.write(ByteBuffer.allocate(Long.BYTES).putLong(0, last), 0);
+      } catch (IOException e) {
+        LOG.warn("Cannot write to {}: {}", path.resolve(LOCK), e.getMessage());
+      }
+    }
+  }
+
+  /** Whether a file of this home that has no region here has never had one. */
+  public boolean covers(InodeId inode) {
+    return inode.value() > coveredAfter;
+  }
+
+  private static @Nullable FileChannel tryLock(Path path) throws IOException {
+    FileChannel file =
+        FileChannel.open(
+            path.resolve(LOCK),
+            StandardOpenOption.CREATE,
+            StandardOpenOption.READ,
+            StandardOpenOption.WRITE);
+    boolean locked = false;
+    try {
+      FileLock lock = file.tryLock();
+      locked = lock != null;
+    } catch (OverlappingFileLockException e) {
+      LOG.debug("{} is locked by this process", path, e);
+    } finally {
+      if (!locked) {
+        file.close();
+      }
+    }
+    return locked ? file : null;
+  }
+
+  /** Whether a directory itself contains the bytes of regions, not counting a tmpfs below it. */
+  public static boolean holdsRegions(Path path) throws IOException {
+    return regionsIn(path) > 0;
+  }
+
+  /** The number of regions whose bytes are in a directory itself, not counting a tmpfs below it. */
+  public static long regionsIn(Path path) throws IOException {
+    try (Stream<Path> entries = Files.list(path)) {
+      return entries.filter(MemoryDirectory::isRegion).count();
+    } catch (NoSuchFileException e) {
+      LOG.debug("nothing was lent from {}", path, e);
+      return 0;
+    }
+  }
+
+  private static boolean isRegion(Path entry) {
+    return BackingFiles.isRegionName(String.valueOf(entry.getFileName()));
+  }
+
+  public Path path() {
+    return path;
+  }
+
+  /**
+   * Deletes a directory of lent memory with all its regions. If it contains anything else, that
+   * stays, and so does the directory.
+   *
+   * @return false if this is no such directory, or a process has it open; then nothing is deleted
+   */
+  public static boolean delete(Path path) throws IOException {
+    if (!Files.isRegularFile(path.resolve(LOCK))
+        || (!Files.exists(path.resolve(SLOTS)) && holdsForeign(path))) {
+      return false;
+    }
+    FileChannel file = tryLock(path);
+    if (file == null) {
+      return false;
+    }
+    try (file) {
+      Path own = path.resolve(OWN_FILES);
+      if (Files.isDirectory(own, LinkOption.NOFOLLOW_LINKS) && !holdsForeign(own)) {
+        OwnTmpfs.discard(own);
+      } else {
+        deleteRegions(own);
+      }
+      deleteRegions(path);
+      Files.deleteIfExists(path.resolve(SLOTS));
+      Files.deleteIfExists(path.resolve(UNFINISHED_SLOTS));
+      for (String journal : JOURNAL) {
+        Files.deleteIfExists(path.resolve(journal));
+      }
+      Files.deleteIfExists(path.resolve(LOCK));
+      if (holdsForeign(path) || Files.exists(own)) {
+        LOG.warn("{} stays: not all in it is lent memory", path);
+      } else {
+        Files.deleteIfExists(path);
+      }
+    }
+    return true;
+  }
+
+  private static void deleteRegions(Path directory) throws IOException {
+    if (!Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
+      return;
+    }
+    try (DirectoryStream<Path> regions =
+        Files.newDirectoryStream(directory, MemoryDirectory::isRegion)) {
+      for (Path region : regions) {
+        Files.deleteIfExists(region);
+      }
+    }
+  }
+
+  private static boolean holdsForeign(Path directory) throws IOException {
+    try (Stream<Path> entries = Files.list(directory)) {
+      return entries.anyMatch(
+          entry ->
+              !isRegion(entry)
+                  && !entry.endsWith(LOCK)
+                  && !entry.endsWith(SLOTS)
+                  && !entry.endsWith(UNFINISHED_SLOTS)
+                  && !entry.endsWith(OWN_FILES)
+                  && !JOURNAL.contains(String.valueOf(entry.getFileName())));
+    }
+  }
+
+  /**
+   * Deletes the directories of lent memory below a base that belong to other clusters and that no
+   * process has open: their metadata is gone, so nobody can name their regions. Anything else below
+   * the base stays.
+   *
+   * @return how many were deleted
+   */
+  public static int deleteOthers(Path base, String keptName) throws IOException {
+    int deleted = 0;
+    try (Stream<Path> below = Files.list(base)) {
+      for (Path path : below.filter(Files::isDirectory).toList()) {
+        if (!path.endsWith(keptName) && delete(path)) {
+          LOG.info("Deleted {}: lent memory of another cluster", path);
+          deleted++;
+        }
+      }
+    } catch (NoSuchFileException e) {
+      LOG.debug("nothing was lent from {}", base, e);
+    }
+    return deleted;
+  }
+
+  @Override
+  public void close() {
+    try {
+      lockFile.close();
+    } catch (IOException e) {
+      LOG.warn("Cannot unlock {}", path, e);
+    }
+  }
+}

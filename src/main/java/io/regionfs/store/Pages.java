@@ -1,0 +1,30 @@
+package io.regionfs.store;
+
+import io.regionfs.posix.HugePages;
+
+/** Rounding to the pages in which tmpfs gives memory. */
+public final class Pages {
+  public static final long BYTES = 4096;
+
+  /** Of a huge page. */
+  public static final long HUGE_BYTES = HugePages.BYTES;
+
+  private Pages() {}
+
+  public static long down(long position) {
+    return position & -BYTES;
+  }
+
+  /** The next page boundary at or after a position; Long.MAX_VALUE rounds down. */
+  public static long up(long position) {
+    return position > Long.MAX_VALUE - BYTES ? down(position) : down(position + BYTES - 1);
+  }
+
+  /**
+   * The next boundary of a huge page at or after a position. The position must be no larger than a
+   * region can be.
+   */
+  static long upHuge(long position) {
+    return (position + HUGE_BYTES - 1) & -HUGE_BYTES;
+  }
+}

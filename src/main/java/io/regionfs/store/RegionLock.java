@@ -1,0 +1,244 @@
+package io.regionfs.store;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A region's lock. It is held shared to touch bytes, and exclusive to allocate or free memory. Once
+ * the region is gone, taking the lock fails with EIO.
+ */
+public final class RegionLock {
+  private final InodeId inode;
+  private final RegionMemory memory;
+  private final ReadWriteLock lock = new ReentrantReadWriteLock();
+
+  /**
+   * Whether the region is gone: it has no memory any more, and nothing may be touched. Changes
+   * under the exclusive lock.
+   */
+  private volatile boolean gone;
+
+  /** What is refused while the region moves. Changes under the exclusive lock. */
+  private volatile Refusing refusing = Refusing.NOTHING;
+
+  /** {@link System#nanoTime} until which writes are refused, unless the new home asks again. */
+  private volatile long refusedUntil;
+
+  /** The thread that copies the region to this home; everything is refused to all others. */
+  private volatile @Nullable Thread copying;
+
+  /**
+   * Whether this thread may change a region of which other hosts have copies. Null: there are none.
+   * Changes under the exclusive lock.
+   */
+  private volatile @Nullable BooleanSupplier mayChange;
+
+  private enum Refusing {
+    NOTHING,
+    WRITES,
+    EVERYTHING
+  }
+
+  RegionLock(InodeId inode, RegionMemory memory) {
+    this.inode = inode;
+    this.memory = memory;
+  }
+
+  InodeId inode() {
+    return inode;
+  }
+
+  /** Takes the lock. First loads the set of pages that hold memory, if it is not known yet. */
+  void shared() {
+    sharedForSlot();
+    while (!memory.isLoaded()) {
+      unlockShared();
+      exclusive();
+      unlockExclusive();
+      sharedForSlot();
+    }
+  }
+
+  /** Takes the lock to touch only the slot, so the set of pages need not be known. */
+  void sharedForSlot() {
+    if (!sharedIfAlive()) {
+      throw isGone();
+    }
+    if (refusesEverything()) {
+      unlockShared();
+      throw isMoving();
+    }
+  }
+
+  /** As {@link #sharedForSlot}, but returns false if the region is gone. */
+  boolean sharedIfAlive() {
+    lock.readLock().lock();
+    if (gone) {
+      unlockShared();
+      return false;
+    }
+    return true;
+  }
+
+  /** Takes the shared lock too. The caller holds the exclusive lock, and keeps it. */
+  void sharedToo() {
+    lock.readLock().lock();
+  }
+
+  void unlockShared() {
+    lock.readLock().unlock();
+  }
+
+  /** Takes the lock. First loads the set of pages that hold memory, if it is not known yet. */
+  void exclusive() {
+    exclusiveForSlot();
+    boolean usable = false;
+    try {
+      if (!memory.isLoaded()) {
+        memory.load();
+      }
+      usable = true;
+    } finally {
+      if (!usable) {
+        unlockExclusive();
+      }
+    }
+  }
+
+  /** Takes the lock to touch only the slot, so the set of pages need not be known. */
+  public void exclusiveForSlot() {
+    if (!exclusiveIfAlive()) {
+      throw isGone();
+    }
+    if (refusesEverything()) {
+      unlockExclusive();
+      throw isMoving();
+    }
+  }
+
+  /**
+   * As {@link #shared}, to change bytes.
+   *
+   * @throws FsException EAGAIN if the region is about to move
+   */
+  void sharedToWrite() {
+    shared();
+    if (refusesWrites()) {
+      unlockShared();
+      throw isMoving();
+    }
+  }
+
+  /**
+   * As {@link #exclusive}, to change bytes, the size, or which pages hold memory.
+   *
+   * @throws FsException EAGAIN if the region is about to move
+   */
+  void exclusiveToWrite() {
+    exclusive();
+    if (refusesWrites()) {
+      unlockExclusive();
+      throw isMoving();
+    }
+  }
+
+  /** As {@link #sharedForSlot}, to change the slot. */
+  void sharedToWriteSlot() {
+    sharedForSlot();
+    if (refusesWrites()) {
+      unlockShared();
+      throw isMoving();
+    }
+  }
+
+  /**
+   * Whether this thread may not change the region, because the region is about to move, or because
+   * the change would pass by its copies.
+   */
+  public boolean refusesWrites() {
+    BooleanSupplier allowed = mayChange;
+    return refusesEverything()
+        || (refusing == Refusing.WRITES && System.nanoTime() - refusedUntil < 0)
+        || (allowed != null && !allowed.getAsBoolean());
+  }
+
+  /**
+   * From now on, only some threads may change the region. The caller holds the exclusive lock, or
+   * nobody can use the region yet.
+   *
+   * @param allowed whether the thread that asks may; null: all may
+   */
+  void allowChanges(@Nullable BooleanSupplier allowed) {
+    mayChange = allowed;
+  }
+
+  /** Whether only some threads may change the region; see {@link #allowChanges}. */
+  boolean limitsChanges() {
+    return mayChange != null;
+  }
+
+  /** Whether nothing may be touched, because the region is moving at this moment. */
+  boolean refusesEverything() {
+    return refusing == Refusing.EVERYTHING && !Thread.currentThread().equals(copying);
+  }
+
+  /** Refuses writes for some time. The caller holds the exclusive lock. */
+  void refuseWrites(long nanos) {
+    refusedUntil = System.nanoTime() + nanos;
+    refusing = Refusing.WRITES;
+  }
+
+  /**
+   * Refuses all operations until {@link #refuseNothing}. The caller holds the exclusive lock, or
+   * nobody else knows the region yet.
+   *
+   * @param except the only thread to which nothing is refused; null: none
+   */
+  void refuseEverything(@Nullable Thread except) {
+    copying = except;
+    refusing = Refusing.EVERYTHING;
+  }
+
+  /** Needs no lock. */
+  void refuseNothing() {
+    refusing = Refusing.NOTHING;
+  }
+
+  private FsException isMoving() {
+    return new FsException(Errno.EAGAIN, "region " + inode + " moves, or has just got copies");
+  }
+
+  /** As {@link #exclusiveForSlot}, but returns false if the region is gone. */
+  public boolean exclusiveIfAlive() {
+    lock.writeLock().lock();
+    if (gone) {
+      unlockExclusive();
+      return false;
+    }
+    return true;
+  }
+
+  public void unlockExclusive() {
+    lock.writeLock().unlock();
+  }
+
+  /**
+   * Takes the exclusive lock and marks the region as gone. Returns false if the region was gone
+   * before; the lock is held then too.
+   */
+  boolean exclusiveToEnd() {
+    lock.writeLock().lock();
+    boolean first = !gone;
+    gone = true;
+    return first;
+  }
+
+  private FsException isGone() {
+    return new FsException(Errno.EIO, "region " + inode + " is gone from its home");
+  }
+}

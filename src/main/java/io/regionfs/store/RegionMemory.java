@@ -1,0 +1,507 @@
+package io.regionfs.store;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import io.regionfs.store.passthrough.PassthroughFile;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+
+/**
+ * The memory of a region, and the set of the pages that hold memory. Guarded by the region's lock:
+ * shared to touch bytes, exclusive to allocate and free memory. Only pages in the set may be
+ * touched. If any other page was touched, tmpfs would allocate it without asking the budget.
+ */
+public final class RegionMemory {
+  private static final int MADV_POPULATE_WRITE = 23;
+  private static final int MADV_COLLAPSE = 25;
+
+  /** The shortest range that {@link #exposeNeighbours} exposes. */
+  private static final long NEIGHBOUR_BYTES = 64 << 10;
+
+  /** Uses a part of one chunk. */
+  @FunctionalInterface
+  interface Part {
+    void use(MappedChunk piece, long from, long to);
+  }
+
+  private final InodeId inode;
+  private final RegionSlot slot;
+  private final RegionContext host;
+  private final MemoryBytes bytes = new MemoryBytes(this);
+  private final ConcurrentMap<Integer, MappedChunk> mapped = new ConcurrentHashMap<>();
+  private ExtentSet extents = new ExtentSet();
+  private long fileBytes;
+
+  /** How many bytes of the budget this region uses. */
+  private long countedBytes;
+
+  private volatile boolean loaded = true;
+
+  /**
+   * Whether the file ends at the size, because the region was direct and nobody has needed the set
+   * of pages since. Changes under the exclusive lock.
+   */
+  private boolean exact;
+
+  /** How often pages were given memory. Changes under the exclusive lock. */
+  private volatile int changes = 1;
+
+  RegionMemory(InodeId inode, RegionSlot slot, RegionContext host) {
+    this.inode = inode;
+    this.slot = slot;
+    this.host = host;
+  }
+
+  /**
+   * Counts the memory of a former process, as the slot has it. The file never holds more, unless
+   * the region was direct: then its memory is counted again before other threads know the region.
+   */
+  void recover() {
+    countedBytes = Math.max(0, slot.allocatedBytes());
+    host.budget().count(countedBytes);
+    loaded = false;
+  }
+
+  /**
+   * Whether the set of pages is known. It is not known between {@link #recover} or {@link
+   * #loadLater} and {@link #load}.
+   */
+  public boolean isLoaded() {
+    return loaded;
+  }
+
+  public void load() {
+    ExtentSet pages = new ExtentSet();
+    fileBytes = host.files().extendAndScan(inode, pages);
+    exact = false;
+    found(pages);
+    loaded = true;
+  }
+
+  /**
+   * As {@link #reload}, but when somebody needs the set of pages. Most small files are only used by
+   * programs of this host, through the kernel. Then nobody does.
+   */
+  public void loadLater(long size) {
+    fileBytes = size;
+    exact = true;
+    loaded = false;
+  }
+
+  /** Whether {@link #openExact} need not know the set of pages. */
+  public boolean isExact() {
+    return exact;
+  }
+
+  /** Sets how many bytes of the budget this region uses. */
+  public void recount(long bytes) {
+    host.budget().count(bytes - countedBytes);
+    countedBytes = bytes;
+    slot.setAllocatedBytes(bytes);
+  }
+
+  /**
+   * Makes the file end exactly at the size and opens it, for the kernel to use it until {@link
+   * #reload}. Nothing beyond the size may be allocated or exposed.
+   */
+  public PassthroughFile openExact(long size) {
+    PassthroughFile file = PassthroughFile.create(inode, host.files());
+    if (fileBytes != size) {
+      cut(file, size);
+    }
+    if (exact) {
+      exact = false;
+      extents = new ExtentSet();
+      loaded = true;
+    }
+    return file;
+  }
+
+  private void cut(PassthroughFile file, long size) {
+    try {
+      file.cut(size);
+      fileBytes = size;
+    } catch (FsException e) {
+      file.close();
+      throw e;
+    }
+  }
+
+  /** As {@link #openExact}, for a file that already ends at the size. */
+  public PassthroughFile openAsItIs() {
+    return PassthroughFile.open(inode, host.files());
+  }
+
+  /** Empties the set of pages. Which pages hold memory is not known until {@link #reload}. */
+  public void forgetExtents() {
+    fileBytes = host.files().length(inode);
+    extents = new ExtentSet();
+    loaded = true;
+  }
+
+  /**
+   * Makes all mappings of this process belong to one open file.
+   *
+   * @return false if they did before
+   */
+  public boolean mapThrough(PassthroughFile file) {
+    boolean changed = false;
+    for (MappedChunk piece : mapped.values()) {
+      changed |= piece.mapThrough(file);
+    }
+    if (changed) {
+      host.exposures().closeOwnMappings(mapped.values());
+    }
+    return changed;
+  }
+
+  /**
+   * Finds out which pages hold memory now, and extends the file to the end of a chunk.
+   *
+   * @param untouched pages that hold memory but look like holes, because they were never touched
+   */
+  public void reload(long size, ExtentSet untouched) {
+    fileBytes = 0;
+    extendFile(Math.max(1, Math.max(size, untouched.end())));
+    untouched.forEach(0, Long.MAX_VALUE, (from, to) -> forParts(from, to, RegionMemory::populate));
+    found(host.files().scan(inode, fileBytes));
+  }
+
+  /** As {@link #reload}, through the open file of a region without such pages. */
+  public void reload(long size, PassthroughFile file) {
+    long length = MappedChunk.endAround(Math.max(0, size - 1));
+    found(BackingFiles.extendAndScan(file.descriptor(), inode, length));
+    fileBytes = length;
+  }
+
+  /** Takes over which pages of the file hold memory. */
+  private void found(ExtentSet pages) {
+    extents = pages;
+    changed();
+    recount(pages.bytes());
+  }
+
+  /**
+   * Checks the budget before the kernel allocates memory.
+   *
+   * @throws FsException ENOSPC if less than this is left of the budget
+   */
+  public void requireRoom(long bytes) {
+    if (!host.budget().tryReserve(bytes)) {
+      throw noRoom();
+    }
+    host.budget().release(bytes);
+  }
+
+  private FsException noRoom() {
+    return new FsException(
+        Errno.ENOSPC, "all " + host.budget().limitBytes() + " bytes of memory are lent");
+  }
+
+  public ExtentSet extents() {
+    return extents;
+  }
+
+  @SuppressWarnings("NonAtomicVolatileUpdate") // by a holder of the exclusive lock
+  private void changed() {
+    changes++;
+  }
+
+  int changes() {
+    return changes;
+  }
+
+  /**
+   * Makes a huge page of a range that holds memory throughout, if that is possible now. It is not
+   * possible while a device uses the range, for example. The caller holds the shared lock. Source:
+   * madvise(2), MADV_COLLAPSE.
+   *
+   * @throws FsException ENOMEM if the machine has no huge page left, EINVAL if the kernel never
+   *     makes huge pages here
+   */
+  void collapse(long offset) {
+    forParts(
+        offset,
+        offset + Pages.HUGE_BYTES,
+        (piece, from, to) -> {
+          if (LibC.INSTANCE.madvise(piece.addressOf(from), to - from, MADV_COLLAPSE) != 0) {
+            Errno errno = Errno.of(LibC.errno());
+            if (errno == Errno.ENOMEM || errno == Errno.EINVAL) {
+              throw new FsException(errno, "madvise of region " + inode + ": " + errno);
+            }
+          }
+        });
+  }
+
+  /** Operations on the bytes. */
+  public MemoryBytes bytes() {
+    return bytes;
+  }
+
+  /**
+   * Gives zeroed memory to those pages of a range that have none.
+   *
+   * @throws FsException ENOSPC, and then nothing has changed
+   * @throws AllowanceNeeded if a quota may limit the region; nothing has changed then, too
+   */
+  void allocate(long offset, long end) {
+    long last = Pages.up(end);
+    ExtentSet gaps = extents.gaps(Pages.down(offset), last);
+    if (gaps.bytes() == 0) {
+      return;
+    }
+    long needed = extents.bytes() + gaps.bytes();
+    if (!host.allowances().allows(inode, needed)) {
+      throw new AllowanceNeeded(needed);
+    }
+    if (!host.budget().tryReserve(gaps.bytes())) {
+      throw noRoom();
+    }
+    boolean done = false;
+    try {
+      extendFile(last);
+      // Counted before it is allocated: after a crash, the slot never says less than the file
+      // holds.
+      slot.setAllocatedBytes(extents.bytes() + gaps.bytes());
+      reserve(gaps);
+      gaps.forEach(0, last, extents::add);
+      countedBytes = extents.bytes();
+      changed();
+      done = true;
+    } finally {
+      if (!done) {
+        slot.setAllocatedBytes(extents.bytes());
+        host.budget().release(gaps.bytes());
+      }
+    }
+  }
+
+  private void reserve(ExtentSet gaps) {
+    try {
+      host.files().reserve(inode, gaps);
+      gaps.forEach(0, Long.MAX_VALUE, (from, to) -> forParts(from, to, RegionMemory::populate));
+    } catch (FsException e) {
+      gaps.forEach(0, Long.MAX_VALUE, (from, to) -> host.files().punch(inode, from, to));
+      throw e;
+    }
+  }
+
+  /**
+   * Extends the file to the end of a chunk, because chunks are mapped as a whole. This costs
+   * nothing, as the file is sparse.
+   */
+  private void extendFile(long end) {
+    if (end > fileBytes) {
+      long length = MappedChunk.endAround(end - 1);
+      host.files().setLength(inode, length);
+      fileBytes = length;
+    }
+  }
+
+  /**
+   * Touches the pages. This is cheaper than one page fault for each of them during the copy that
+   * follows. Also, only a page that was touched looks like data in a later scan.
+   */
+  private static void populate(MappedChunk piece, long from, long to) {
+    long address = piece.addressOf(from);
+    if (LibC.INSTANCE.madvise(address, to - from, MADV_POPULATE_WRITE) != 0) {
+      // Kernels before 5.14 do not know MADV_POPULATE_WRITE.
+      for (long at = address; at < address + to - from; at += Pages.BYTES) {
+        Memory.putByte(at, (byte) 0);
+      }
+    }
+  }
+
+  /**
+   * Touches pages whose bytes the kernel may change at the same time, so this method must not store
+   * anything itself. The pages hold memory and lie within the file. Returns the offset up to which
+   * it succeeded.
+   */
+  public long tryPopulate(long from, long to) {
+    long at = from;
+    while (at < to) {
+      long start = at;
+      long end = Math.min(to, MappedChunk.endAround(at));
+      boolean[] done = {false};
+      forParts(
+          start,
+          end,
+          (piece, a, b) ->
+              done[0] = LibC.INSTANCE.madvise(piece.addressOf(a), b - a, MADV_POPULATE_WRITE) == 0);
+      if (!done[0]) {
+        return at;
+      }
+      at = end;
+    }
+    return at;
+  }
+
+  /**
+   * Makes a range read as zeros. Whole pages are freed, and parts of pages are cleared. The whole
+   * pages must not be exposed.
+   */
+  public void free(long offset, long end) {
+    long first = Pages.up(offset);
+    long last = Pages.down(Math.min(end, extents.end()));
+    bytes.zero(offset, Math.min(first, end));
+    if (first <= last) {
+      bytes.zero(last, Math.min(end, extents.end()));
+    }
+    if (!extents.intersects(first, last)) {
+      return;
+    }
+    host.files().punch(inode, first, last);
+    long freed = extents.remove(first, last);
+    countedBytes = extents.bytes();
+    slot.setAllocatedBytes(countedBytes);
+    host.budget().release(freed);
+  }
+
+  /**
+   * Frees everything. The region cannot be used afterwards. Nothing may be exposed or in use.
+   *
+   * @param open whether programs of this host may have the file open or mapped by passthrough; the
+   *     file is then cut to length 0, so that they do not keep the old bytes
+   */
+  void drop(boolean open) {
+    host.pieces().unmapAll(mapped);
+    if (open) {
+      host.files().setLength(inode, 0);
+    }
+    host.files().delete(inode);
+    host.budget().release(countedBytes);
+    countedBytes = 0;
+    extents = new ExtentSet();
+  }
+
+  /**
+   * Unmaps everything, and leaves the file to a later process. Nothing may be exposed or in use.
+   */
+  void unmap() {
+    host.pieces().unmapAll(mapped);
+  }
+
+  public void closeExposures(long from, long to) {
+    if (!mapped.isEmpty() && from < to) {
+      host.exposures().closeOverlapping(piecesIn(from, to), from, to);
+    }
+  }
+
+  /** Closes the exposures through which other hosts can write. */
+  void closeWritableExposures() {
+    host.exposures().closeWritable(mapped.values());
+  }
+
+  /** Closes the exposures whose pinned pages a program has freed through a mapping. */
+  public void closeStaleExposures() {
+    if (!mapped.isEmpty()) {
+      host.exposures().closeStale(mapped.values());
+    }
+  }
+
+  public int exposureCount() {
+    return host.exposures().countOf(mapped.values());
+  }
+
+  long pinnedBytes() {
+    return host.exposures().pinnedBytesOf(mapped.values());
+  }
+
+  private Collection<MappedChunk> piecesIn(long from, long to) {
+    List<MappedChunk> pieces = new ArrayList<>();
+    mapped.forEach(
+        (index, piece) -> {
+          if (MappedChunk.start(index) < to
+              && MappedChunk.start(index) + MappedChunk.BYTES > from) {
+            pieces.add(piece);
+          }
+        });
+    return pieces;
+  }
+
+  /**
+   * Returns an exposure that contains a position, and makes it if there is none. It covers
+   * allocated memory of one chunk.
+   *
+   * @param limit offset at which a new exposure ends at the latest
+   */
+  Exposure exposeAround(long position, Wanted wanted, long limit) {
+    MappedChunk piece = use(MappedChunk.indexOf(position));
+    try {
+      Exposure found = host.exposures().find(piece, position, wanted);
+      if (found != null) {
+        return found;
+      }
+      long max = host.exposures().maxBytes();
+      long from =
+          Math.max(
+              extents.startOfRange(position), MappedChunk.start(MappedChunk.indexOf(position)));
+      long to =
+          Math.min(limit, Math.min(extents.nextGap(position), MappedChunk.endAround(position)));
+      long[] gap = host.exposures().uncovered(piece, from, to, position, wanted);
+      // The range without an exposure is divided into parts of at most max bytes. This is the start
+      // of the part that contains the position.
+      long start = gap[0] + (position - gap[0]) / max * max;
+      return host.exposures()
+          .expose(piece, start, Math.min(gap[1], start + max), wanted.access(), slot::isDirect);
+    } finally {
+      piece.release();
+    }
+  }
+
+  /**
+   * Exposes the other large ranges of a chunk too, first those behind. Of a striped file, a chunk
+   * has many, and the host that asks for one will probably need them all.
+   *
+   * @param exposures has one exposure, and gets the others
+   * @param mostBytes how much memory all of them may pin
+   */
+  void exposeNeighbours(List<Exposure> exposures, int most, long mostBytes, Wanted wanted) {
+    Exposure first = exposures.get(0);
+    long start = MappedChunk.start(MappedChunk.indexOf(first.offset()));
+    long left = mostBytes - first.length();
+    left = exposeAll(first.end(), start + MappedChunk.BYTES, exposures, most, left, wanted);
+    long unused = exposeAll(start, first.offset(), exposures, most, left, wanted);
+  }
+
+  /** Returns how much memory may still be pinned; 0 or less: none. */
+  private long exposeAll(
+      long from, long to, List<Exposure> exposures, int most, long mostBytes, Wanted wanted) {
+    long left = mostBytes;
+    long at = extents.nextMember(from);
+    while (at >= 0 && at < to && exposures.size() < most && left > 0) {
+      long stop = Math.min(to, extents.nextGap(at));
+      if (stop - at < NEIGHBOUR_BYTES) {
+        return 0; // a sparse file of another kind
+      }
+      Exposure other = exposeAround(at, wanted, Long.MAX_VALUE);
+      exposures.add(other);
+      left -= other.length();
+      at = extents.nextMember(stop);
+    }
+    return left;
+  }
+
+  MappedChunk use(int index) {
+    return host.pieces().use(inode, mapped, index);
+  }
+
+  void forParts(long from, long to, Part part) {
+    for (long at = from; at < to; ) {
+      long end = Math.min(to, MappedChunk.endAround(at));
+      MappedChunk piece = use(MappedChunk.indexOf(at));
+      try {
+        part.use(piece, at, end);
+      } finally {
+        piece.release();
+      }
+      at = end;
+    }
+  }
+}

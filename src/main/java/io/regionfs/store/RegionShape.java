@@ -1,0 +1,174 @@
+package io.regionfs.store;
+
+import io.regionfs.model.FallocateMode;
+import io.regionfs.store.passthrough.PassthroughMode;
+
+/**
+ * Operations that allocate or free memory of a region: truncating, allocating, punching holes. They
+ * need the region's exclusive lock, and take it unless they say otherwise.
+ */
+public final class RegionShape {
+  private final RegionSlot slot;
+  private final RegionMemory memory;
+  private final RegionLock lock;
+  private final LentSlot lentSlot;
+
+  /**
+   * Whether a program has reserved memory beyond the size. Such memory stays until the region
+   * shrinks. Guarded by the exclusive lock.
+   */
+  private boolean keepBeyondSize;
+
+  RegionShape(RegionSlot slot, RegionMemory memory, RegionLock lock, LentSlot lentSlot) {
+    this.slot = slot;
+    this.memory = memory;
+    this.lock = lock;
+    this.lentSlot = lentSlot;
+  }
+
+  /** The caller holds the exclusive lock. */
+  public boolean keepsBeyondSize() {
+    return keepBeyondSize;
+  }
+
+  /**
+   * Whether the bytes between the size and {@code end} are zeros. The caller holds the shared or
+   * the exclusive lock.
+   */
+  boolean isCleanTo(long end) {
+    long size = slot.size();
+    return end <= size || memory.bytes().isZero(size, end);
+  }
+
+  /**
+   * Clears the bytes between the size and {@code end}. If a writer of another host has begun to
+   * store bytes there, it notices and writes again: either its exposure is closed, or its swap of
+   * the size finds a new epoch. The caller holds the exclusive lock.
+   */
+  void cleanTo(long end) {
+    if (!isCleanTo(end)) {
+      memory.closeExposures(slot.size(), end);
+      long size = slot.shrinkTo(Long.MAX_VALUE);
+      if (size < end) {
+        memory.bytes().zero(size, end);
+      }
+    }
+  }
+
+  /**
+   * Begins a new epoch with at most this size, and frees the memory beyond it. The exposures are
+   * closed first. Otherwise, a writer could read the new epoch, store its bytes and lose them when
+   * the memory is freed. The caller holds the exclusive lock.
+   */
+  private void cut(long size) {
+    memory.closeExposures(Math.min(size, slot.size()), Long.MAX_VALUE);
+    memory.free(slot.shrinkTo(size), Long.MAX_VALUE);
+    keepBeyondSize = false;
+  }
+
+  public void truncate(long size) {
+    lentSlot.freeing(() -> truncateOnly(size));
+  }
+
+  private void truncateOnly(long size) {
+    lock.exclusiveToWrite();
+    try {
+      PassthroughMode direct = lentSlot.direct();
+      if (direct != null) {
+        direct.truncate(size);
+        keepBeyondSize &= size > slot.size();
+        return;
+      }
+      long old = slot.size();
+      if (size < old || (size == old && memory.extents().end() > Pages.up(size))) {
+        cut(size);
+      }
+      cleanTo(size);
+      slot.growTo(size);
+      lentSlot.touch();
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  /** Makes the size at least {@code size}. */
+  void extend(long size) {
+    lock.exclusiveToWrite();
+    try {
+      PassthroughMode direct = lentSlot.direct();
+      if (direct != null) {
+        if (direct.sync() < size) {
+          direct.truncate(size);
+        }
+        return;
+      }
+      cleanTo(size);
+      slot.growTo(size);
+      lentSlot.touch();
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  public void allocate(FallocateMode mode, long offset, long length) {
+    lentSlot.freeing(
+        () -> {
+          Boolean unused = lentSlot.withAllowance(() -> tryAllocate(mode, offset, length));
+        });
+  }
+
+  private boolean tryAllocate(FallocateMode mode, long offset, long length) {
+    long end = offset + length;
+    boolean grows = mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE;
+    lock.exclusiveToWrite();
+    try {
+      keepBeyondSize |= !grows && mode != FallocateMode.PUNCH_HOLE;
+      PassthroughMode direct = lentSlot.direct();
+      if (direct != null) {
+        direct.allocate(mode, offset, length);
+        return true;
+      }
+      if (grows) {
+        cleanTo(end);
+      }
+      switch (mode) {
+        case PUNCH_HOLE -> {
+          memory.closeExposures(Pages.up(offset), Pages.down(end));
+          memory.free(offset, end);
+        }
+        case ZERO_RANGE, ZERO_RANGE_KEEP_SIZE -> {
+          memory.bytes().zero(offset, end);
+          memory.allocate(offset, end);
+        }
+        case ALLOCATE, ALLOCATE_KEEP_SIZE -> memory.allocate(offset, end);
+      }
+      if (grows) {
+        slot.growTo(end);
+      }
+      lentSlot.touch();
+      return true;
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  /**
+   * Frees the memory that was allocated ahead of the size, unless a program has reserved memory
+   * there.
+   */
+  public void trim() {
+    lentSlot.freeing(this::trimOnly);
+  }
+
+  private void trimOnly() {
+    lock.exclusive();
+    try {
+      boolean ahead = lentSlot.direct() == null && !keepBeyondSize && !lock.refusesWrites();
+      if (ahead && memory.extents().end() > Pages.up(slot.size())) {
+        cut(Long.MAX_VALUE); // another host may be extending the file: its size stays
+      }
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+}

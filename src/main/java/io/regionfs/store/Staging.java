@@ -1,0 +1,200 @@
+package io.regionfs.store;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.posix.Memory;
+import io.regionfs.verbs.Access;
+import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.RegisteredMemory;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Memory for bytes on their way: other hosts put into it what this host is to write for them, or
+ * read small files from it. It does not count against the budget, but is limited to 64 MiB. A host
+ * that does not use its memory within ten seconds loses it. That memory is deregistered and not
+ * reused, because bytes may still be on their way to it. Safe for use by many threads.
+ */
+public final class Staging implements AutoCloseable {
+  /** Most bytes for one write. */
+  static final long MAX_BYTES = 16L << 20;
+
+  private static final long MOST_BYTES = 64L << 20;
+  private static final long COMMON_BYTES = 1L << 20;
+  private static final int MOST_IDLE = 4;
+  private static final long HELD_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  /** Memory that another host has taken, and the token by which that host names it. */
+  public record Stage(long token, RegisteredMemory memory, long sinceNanos) {}
+
+  private final Fabric fabric;
+  private final Access access;
+
+  /** In the order in which they were taken. */
+  @GuardedBy("this")
+  private final Map<Long, Stage> held = new LinkedHashMap<>();
+
+  /** Unused memory, in pieces of {@link #COMMON_BYTES}. */
+  @GuardedBy("this")
+  private final Deque<RegisteredMemory> idle = new ArrayDeque<>();
+
+  @GuardedBy("this")
+  private long bytes;
+
+  @GuardedBy("this")
+  private boolean closed;
+
+  /** Starts at a random number, so that a token of a former process is not valid here. */
+  @GuardedBy("this")
+  private long lastToken = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
+
+  public Staging(Fabric fabric, Access access) {
+    this.access = access;
+    this.fabric = fabric;
+  }
+
+  /**
+   * Returns memory for this many bytes.
+   *
+   * @throws FsException EAGAIN if too much is in use now, EINVAL if the length is never possible
+   */
+  public Stage take(long length) {
+    if (length <= 0 || length > MAX_BYTES) {
+      throw new FsException(Errno.EINVAL, "no " + length + " bytes can be staged");
+    }
+    dropExpired(System.nanoTime());
+    long size = Math.max(length, COMMON_BYTES);
+    @Nullable RegisteredMemory memory = reserve(size);
+    if (memory == null) {
+      memory = register(size);
+    }
+    return hold(memory);
+  }
+
+  private synchronized Stage hold(RegisteredMemory memory) {
+    Stage stage = new Stage(++lastToken, memory, System.nanoTime());
+    held.put(stage.token(), stage);
+    return stage;
+  }
+
+  /**
+   * Returns unused memory, or null if the caller has to register new memory, which is counted
+   * already.
+   */
+  private synchronized @Nullable RegisteredMemory reserve(long size) {
+    if (closed) {
+      throw new FsException(Errno.EIO, "the home is shutting down");
+    }
+    if (size == COMMON_BYTES && !idle.isEmpty()) {
+      return idle.pop();
+    }
+    if (bytes + size > MOST_BYTES) {
+      throw new FsException(Errno.EAGAIN, "other hosts are using as much as may be staged");
+    }
+    bytes += size;
+    return null;
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // closed by free()
+  private RegisteredMemory register(long size) {
+    long address = Memory.allocate(size);
+    try {
+      return fabric.register(address, size, access);
+    } catch (IOException e) {
+      Memory.free(address);
+      synchronized (this) {
+        bytes -= size;
+      }
+      throw new FsException(Errno.ENOMEM, "cannot register memory: " + e.getMessage(), e);
+    }
+  }
+
+  /**
+   * Returns the memory that belongs to a token. The caller then calls {@link #giveBack} or {@link
+   * #unclaim}.
+   *
+   * @throws FsException ESTALE if the memory is gone
+   */
+  public synchronized Stage claim(long token) {
+    Stage stage = held.remove(token);
+    if (stage == null) {
+      throw new FsException(Errno.ESTALE, "what was staged is gone: stage it again");
+    }
+    return stage;
+  }
+
+  /** The host with this token has read the bytes. An unknown token is no error. */
+  public void release(long token) {
+    Stage stage;
+    synchronized (this) {
+      stage = held.remove(token);
+    }
+    if (stage != null) {
+      giveBack(stage);
+    }
+  }
+
+  /** To be called if the bytes were not written, so that the other host can repeat its call. */
+  public synchronized void unclaim(Stage stage) {
+    held.put(stage.token(), stage);
+  }
+
+  /**
+   * Makes the memory available again. The host that had it must not have a transfer to it in
+   * progress.
+   */
+  public void giveBack(Stage stage) {
+    synchronized (this) {
+      if (!closed && stage.memory().length() == COMMON_BYTES && idle.size() < MOST_IDLE) {
+        idle.push(stage.memory());
+        return;
+      }
+    }
+    free(stage.memory());
+  }
+
+  private void dropExpired(long now) {
+    List<Stage> expired = new ArrayList<>();
+    synchronized (this) {
+      held.values()
+          .removeIf(
+              stage -> {
+                boolean late = now - stage.sinceNanos() > HELD_NANOS;
+                return late && expired.add(stage);
+              });
+    }
+    expired.forEach(stage -> free(stage.memory()));
+  }
+
+  private void free(RegisteredMemory memory) {
+    long address = memory.address();
+    long size = memory.length();
+    memory.close();
+    Memory.free(address);
+    synchronized (this) {
+      bytes -= size;
+    }
+  }
+
+  @Override
+  public void close() {
+    List<RegisteredMemory> all = new ArrayList<>();
+    synchronized (this) {
+      closed = true;
+      held.values().forEach(stage -> all.add(stage.memory()));
+      held.clear();
+      all.addAll(idle);
+      idle.clear();
+    }
+    all.forEach(this::free);
+  }
+}

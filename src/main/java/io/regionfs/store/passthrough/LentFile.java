@@ -1,0 +1,58 @@
+package io.regionfs.store.passthrough;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.BackingFile;
+import io.regionfs.store.LentRegion;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The file of a direct region, from when it is given to the kernel until the kernel closes it. Safe
+ * for use by many threads.
+ */
+public final class LentFile implements BackingFile {
+  private final LentRegion region;
+  private final PassthroughMode mode;
+
+  @GuardedBy("this")
+  private boolean closed;
+
+  public LentFile(LentRegion region, PassthroughMode mode) {
+    this.region = region;
+    this.mode = mode;
+  }
+
+  @Override
+  public int descriptor() {
+    return mode.descriptor();
+  }
+
+  @Override
+  public synchronized @Nullable Instant readAt() {
+    return closed ? null : mode.readAt();
+  }
+
+  @Override
+  public synchronized boolean metFullMemory() {
+    return !closed && mode.metFullMemory();
+  }
+
+  /** Asks the file for its state only once. */
+  @Override
+  public synchronized @Nullable Instant end() {
+    if (closed) {
+      return null;
+    }
+    close();
+    return mode.wasReadAt();
+  }
+
+  @Override
+  public synchronized void close() {
+    if (closed) {
+      return;
+    }
+    closed = true;
+    region.endPassThrough(mode);
+  }
+}

@@ -1,0 +1,69 @@
+package io.regionfs.store.passthrough;
+
+import io.regionfs.threads.DaemonThreads;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Regions whose files the kernel has closed while programs still use them, mostly through mappings.
+ * The kernel does not report when the last program stops. So each region is checked again and
+ * again, after 0.5 ms at first and every second in the end. The first checks come soon, because the
+ * kernel may really close a file only some microseconds after it has reported that.
+ */
+public final class LingeringMappings implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(LingeringMappings.class);
+  private static final long FIRST_MICROS = 500;
+  private static final long LONGEST_MICROS = 1_000_000;
+
+  private final ScheduledThreadPoolExecutor executor =
+      new ScheduledThreadPoolExecutor(1, DaemonThreads.named("regionfs-left-mappings"));
+
+  public LingeringMappings() {
+    executor.setKeepAliveTime(10, TimeUnit.SECONDS);
+    executor.allowCoreThreadTimeOut(true);
+    executor.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
+  }
+
+  /**
+   * Checks this region until no program uses its file any more. Then the region is no longer
+   * direct.
+   */
+  public void add(PassthroughTracker region) {
+    lookIn(FIRST_MICROS, region);
+  }
+
+  private void lookIn(long micros, PassthroughTracker region) {
+    try {
+      var unused = executor.schedule(() -> look(micros, region), micros, TimeUnit.MICROSECONDS);
+    } catch (RejectedExecutionException e) {
+      LOG.debug("the region is left to the next process", e);
+    }
+  }
+
+  private void look(long micros, PassthroughTracker region) {
+    boolean ended = false;
+    try {
+      ended = region.endIfUnused();
+    } catch (RuntimeException e) {
+      LOG.warn("A region stays with the kernel for now: {}", e.getMessage(), e);
+    }
+    if (!ended) {
+      lookIn(Math.min(LONGEST_MICROS, 2 * micros), region);
+    }
+  }
+
+  @Override
+  public void close() {
+    executor.shutdownNow();
+    try {
+      if (!executor.awaitTermination(10, TimeUnit.SECONDS)) {
+        LOG.warn("a region is still being taken back from the kernel");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}
