@@ -5,8 +5,8 @@ import io.regionfs.meta.NewInode;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
-import io.regionfs.model.Stripes;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -52,7 +52,7 @@ final class Placement {
       Wish wish = wishes.getOrDefault(parent, Wish.NONE);
       try {
         NodeId home = choice.choose(wish.home);
-        return make.apply(file.at(home, wish.home, wish.stripe, stripes(wish.stripe, home)));
+        return make.apply(file.at(layout(wish.stripe, home), wish.home, wish.stripe));
       } catch (FsException e) {
         if (e.errno() != Errno.EREMCHG || attempt == MOST_ATTEMPTS) {
           throw e;
@@ -63,15 +63,15 @@ final class Placement {
   }
 
   /** As many hosts as asked for, or as there are. */
-  private Stripes stripes(String wish, NodeId home) {
+  private Layout layout(String wish, NodeId home) {
     if (wish.isEmpty()) {
-      return Stripes.NONE;
+      return Layout.plain(home);
     }
     StripeWish asked = StripeWish.of(wish);
     List<NodeId> hosts = new ArrayList<>();
     hosts.add(home);
     hosts.addAll(choice.others(home, asked.hosts() - 1));
-    return hosts.size() == 1 ? Stripes.NONE : new Stripes(asked.bytes(), hosts);
+    return Layout.striped(asked.bytes(), hosts);
   }
 
   private void learn(InodeId directory) {

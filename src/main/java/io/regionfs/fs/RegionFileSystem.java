@@ -15,9 +15,9 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
-import io.regionfs.model.Stripes;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Collection;
@@ -349,7 +349,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
         name == null && (flags & OpenFlags.O_EXCL) == 0,
         null,
         "",
-        Stripes.NONE,
+        Layout.plain(self),
         replicas);
   }
 

@@ -184,6 +184,7 @@ public final class Membership implements AutoCloseable {
             .setProgram(identity.program)
             .setFollowsFiles(true)
             .setKnowsCopies(true)
+            .setKnowsLayouts(true)
             .setStaysForCopies(true)
             .setOpensUnderLeases(true)
             .setIncarnation(incarnation)

@@ -3,22 +3,24 @@ package io.regionfs.meta;
 import com.google.protobuf.ByteString;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
-import io.regionfs.model.Copies;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;
 import io.regionfs.model.Exporter;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.model.SocketName;
-import io.regionfs.model.Stripes;
 import io.regionfs.model.UserNamespace;
 import io.regionfs.proto.Caller;
 import io.regionfs.proto.IdRange;
+import io.regionfs.proto.LayoutRecord;
 import io.regionfs.proto.NodeInfo;
+import io.regionfs.proto.PartRecord;
 import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.Settle;
 import io.regionfs.proto.Time;
@@ -26,6 +28,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -76,24 +79,59 @@ public final class Messages {
         instant(message.getMtime()),
         instant(message.getCtime()),
         instant(message.getBtime()),
-        new NodeId(message.getHome()),
         message.getAtHome(),
         message.getCapability(),
         message.getDevice(),
-        copies(message),
-        message.getStripeHostsCount() == 0
-            ? Stripes.NONE
-            : new Stripes(
-                message.getStripeBytes(),
-                message.getStripeHostsList().stream().map(NodeId::new).toList()));
+        layout(message));
   }
 
-  private static Copies copies(io.regionfs.proto.Attributes message) {
-    return message.getReplicas() == 0 && message.getCopiesCount() == 0
-        ? Copies.NONE
-        : new Copies(
-            Math.max(1, message.getReplicas()),
-            message.getCopiesList().stream().map(NodeId::new).toList());
+  /** The layout of a file. One of version 0 travels in the fields that all releases know. */
+  public static Layout layout(io.regionfs.proto.Attributes message) {
+    return message.hasLayout()
+        ? layout(message.getLayout())
+        : FileLayouts.unversioned(
+            message.getHome(),
+            message.getCopiesList(),
+            message.getStripeBytes(),
+            message.getStripeHostsList(),
+            message.getReplicas());
+  }
+
+  public static Layout layout(LayoutRecord message) {
+    List<ReplicaSet> parts = new ArrayList<>(message.getPartsCount());
+    for (PartRecord part : message.getPartsList()) {
+      parts.add(
+          new ReplicaSet(
+              new NodeId(part.getPrimary()),
+              nodes(part.getInSyncList()),
+              nodes(part.getSyncingList()),
+              Math.max(1, message.getWanted()),
+              part.getStart()));
+    }
+    return new Layout(message.getVersion(), message.getStripeBytes(), parts);
+  }
+
+  public static LayoutRecord layout(Layout layout) {
+    LayoutRecord.Builder message =
+        LayoutRecord.newBuilder().setVersion(layout.version()).setStripeBytes(layout.stripeBytes());
+    for (ReplicaSet part : layout.parts()) {
+      message
+          .setWanted(part.wanted())
+          .addPartsBuilder()
+          .setPrimary(part.primary().value())
+          .addAllInSync(numbers(part.inSync()))
+          .addAllSyncing(numbers(part.syncing()))
+          .setStart(part.start());
+    }
+    return message.build();
+  }
+
+  public static List<NodeId> nodes(List<Integer> numbers) {
+    return numbers.isEmpty() ? List.of() : numbers.stream().map(NodeId::new).toList();
+  }
+
+  public static List<Integer> numbers(List<NodeId> nodes) {
+    return nodes.isEmpty() ? List.of() : nodes.stream().map(NodeId::value).toList();
   }
 
   /** EPROTO for a type that this version does not know. */

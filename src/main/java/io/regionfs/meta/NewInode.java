@@ -4,9 +4,9 @@ import com.google.protobuf.ByteString;
 import io.regionfs.model.Exporter;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
-import io.regionfs.model.Stripes;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param parentHome the value of the directory's attribute {@link Metadata#HOME} by which the home
  *     was chosen, empty if it has none; null: the home does not depend on the directory
  * @param parentStripe the same of {@link Metadata#STRIPE}
- * @param stripes how the file's bytes are spread over hosts
+ * @param layout where the file's bytes will be. It begins with the home
  * @param replicas on how many hosts the file's bytes should be if its directory does not say that
  */
 public record NewInode(
@@ -45,7 +45,7 @@ public record NewInode(
     boolean linkable,
     @Nullable String parentHome,
     String parentStripe,
-    Stripes stripes,
+    Layout layout,
     int replicas) {
   /** An inode whose home does not depend on the directory. */
   public NewInode(
@@ -80,17 +80,17 @@ public record NewInode(
         linkable,
         null,
         "",
-        Stripes.NONE,
+        Layout.plain(home),
         1);
   }
 
   /**
-   * The same file with its home at another node, chosen by the directory's attributes.
+   * The same file with another layout, chosen by the directory's attributes.
    *
    * @param homeAttribute {@link Metadata#HOME} of the directory; empty: it has none
    * @param stripeAttribute {@link Metadata#STRIPE} of the directory; empty: it has none
    */
-  public NewInode at(NodeId chosen, String homeAttribute, String stripeAttribute, Stripes spread) {
+  public NewInode at(Layout chosen, String homeAttribute, String stripeAttribute) {
     return new NewInode(
         parent,
         name,
@@ -100,7 +100,7 @@ public record NewInode(
         uid,
         gid,
         target,
-        chosen,
+        chosen.home(),
         open,
         openForWrite,
         exporter,
@@ -108,7 +108,7 @@ public record NewInode(
         linkable,
         homeAttribute,
         stripeAttribute,
-        spread,
+        chosen,
         replicas);
   }
 

@@ -51,9 +51,12 @@ final class Operations {
     if (inode.parentHome() != null) {
       create
           .setParentHome(ByteString.copyFromUtf8(inode.parentHome()))
-          .setParentStripe(ByteString.copyFromUtf8(inode.parentStripe()))
-          .setStripeBytes(inode.stripes().bytes())
-          .addAllStripeHosts(inode.stripes().hosts().stream().map(NodeId::value).toList());
+          .setParentStripe(ByteString.copyFromUtf8(inode.parentStripe()));
+    }
+    if (inode.layout().isStriped()) {
+      create
+          .setStripeBytes(inode.layout().stripeBytes())
+          .addAllStripeHosts(Messages.numbers(inode.layout().primaries()));
     }
     if (inode.name() == null) {
       create.setUnnamed(true).setLinkable(inode.linkable());

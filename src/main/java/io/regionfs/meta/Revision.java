@@ -17,7 +17,7 @@ public final class Revision {
   /** A node that has ended is not forgotten while directories are delegated to it. */
   public static final int KEEPS_HOLDERS = 1;
 
-  public static final int LATEST = 1;
+  public static final int LATEST = 2;
 
   private Revision() {}
 }

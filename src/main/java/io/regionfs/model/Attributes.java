@@ -8,13 +8,11 @@ import java.time.Instant;
  * @param mode permission bits, 07777, without the type
  * @param size bytes; of a symlink the length of its target
  * @param allocatedBytes memory that the region holds; st_blocks is this in units of 512
- * @param home the node that holds the bytes of a file; {@link NodeId#NONE} for other types
  * @param atHome whether the home is the authority on size, mtime, ctime and allocatedBytes. The
  *     values here are then those that were committed last.
  * @param capability whether programs get capabilities(7) from this file
  * @param device of a device: its major and minor number as Linux packs them in 32 bits
- * @param copies of a file's bytes at other hosts
- * @param stripes if the file's bytes are spread over several hosts
+ * @param layout where the bytes of a file are; {@link Layout#NONE} for other types
  */
 public record Attributes(
     InodeId inode,
@@ -29,13 +27,11 @@ public record Attributes(
     Instant mtime,
     Instant ctime,
     Instant btime,
-    NodeId home,
     boolean atHome,
     boolean capability,
     int device,
-    Copies copies,
-    Stripes stripes) {
-  /** For an inode that is neither a device nor a file with copies. */
+    Layout layout) {
+  /** For an inode that is no device, and has at most one host. */
   public Attributes(
       InodeId inode,
       FileType type,
@@ -65,17 +61,32 @@ public record Attributes(
         mtime,
         ctime,
         btime,
-        home,
         atHome,
         capability,
         0,
-        Copies.NONE,
-        Stripes.NONE);
+        Layout.plain(home));
   }
 
-  /** Whether the node has bytes of the file, not counting copies. */
+  /** The node that has the size of a file; {@link NodeId#NONE} for other types. */
+  public NodeId home() {
+    return layout.home();
+  }
+
+  /** The replicas of the first part. */
+  public Copies copies() {
+    return new Copies(layout.wanted(), layout.part(0).inSync());
+  }
+
+  /** The stripes of the file, without their backups. */
+  public Stripes stripes() {
+    return layout.isStriped()
+        ? new Stripes(layout.stripeBytes(), layout.primaries())
+        : Stripes.NONE;
+  }
+
+  /** Whether the node is the primary of a part of the file. */
   public boolean isAt(NodeId node) {
-    return home.equals(node) || stripes.hosts().contains(node);
+    return layout.roleOf(node) == ReplicaSet.Role.PRIMARY;
   }
 
   /** Whether a program from this file runs as the file's owner or group. */
@@ -97,12 +108,10 @@ public record Attributes(
         mtime,
         ctime,
         btime,
-        home,
         atHome,
         capability,
         device,
-        copies,
-        stripes);
+        layout);
   }
 
   /**
@@ -125,11 +134,9 @@ public record Attributes(
         stat.mtime(),
         changed,
         btime,
-        home,
         atHome,
         capability,
         device,
-        copies,
-        stripes);
+        layout);
   }
 }

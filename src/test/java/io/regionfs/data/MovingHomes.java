@@ -11,8 +11,9 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
-import io.regionfs.model.Stripes;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyReport;
 import io.regionfs.proto.FileGroups;
@@ -305,12 +306,11 @@ final class MovingHomes implements AutoCloseable {
         ctime,
         ctime,
         ctime,
-        home,
         true,
         false,
         0,
-        copies,
-        Stripes.NONE);
+        new Layout(
+            0, 0, List.of(new ReplicaSet(home, copies.hosts(), List.of(), copies.wanted()))));
   }
 
   /** Makes a region with copies. */

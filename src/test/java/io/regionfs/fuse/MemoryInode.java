@@ -1,12 +1,10 @@
 package io.regionfs.fuse;
 
 import io.regionfs.model.Attributes;
-import io.regionfs.model.Copies;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
-import io.regionfs.model.NodeId;
-import io.regionfs.model.Stripes;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
@@ -87,12 +85,10 @@ final class MemoryInode {
         written,
         ctime.isAfter(written) ? ctime : written,
         born,
-        NodeId.NONE,
         false,
         false,
         device,
-        Copies.NONE,
-        Stripes.NONE);
+        Layout.NONE);
   }
 
   /** When bytes last changed, unless utimens came later. */

@@ -223,6 +223,16 @@ public final class Nodes {
     return null;
   }
 
+  /** A living node of a release without layouts; null: there is none. */
+  @Nullable Member unawareOfLayouts() {
+    for (Member member : byId.values()) {
+      if (member.living && !member.identity.getKnowsLayouts()) {
+        return member;
+      }
+    }
+    return null;
+  }
+
   /** Whether this number belonged to a node that was removed. */
   boolean isForgotten(int id) {
     return id > 0 && id <= lastId && !byId.containsKey(id);
