@@ -26,6 +26,8 @@ class ArchitectureTest {
 
   private static final Set<String> BELOW_PROCESSES =
       Set.of(
+          "monitor",
+          "admin",
           "client",
           "fuse",
           "fs",
@@ -78,6 +80,12 @@ class ArchitectureTest {
               Set.of("fs", "data", "meta", "verbs", "auth", "rpc", "proto", "posix", "model")),
           Map.entry("nio", Set.of("client", "fs", "data", "verbs", "posix", "model")),
           Map.entry(LIBRARY, Set.of("data", "verbs", "posix", "model")),
+          Map.entry("admin", Set.of("client", "meta", "rpc", "proto", "posix", "model")),
+          Map.entry(
+              "monitor",
+              Set.of(
+                  "admin", "client", "fuse", "store", "data", "meta", "verbs", "rpc", "proto",
+                  "posix", "model")),
           Map.entry("daemon", BELOW_PROCESSES),
           Map.entry("cli", with(BELOW_PROCESSES, "daemon")));
 
@@ -174,8 +182,9 @@ class ArchitectureTest {
         "Micrometer",
         new String[] {"io.micrometer.."},
         "io.regionfs.metaserver",
+        "io.regionfs.monitor",
         "io.regionfs.daemon..");
-    onlyIn("Gson", new String[] {"com.google.gson.."}, "io.regionfs.daemon..");
+    onlyIn("Gson", new String[] {"com.google.gson.."}, "io.regionfs.admin");
     onlyIn("JLine", new String[] {"org.jline.."}, "io.regionfs.cli..");
     onlyIn("picocli", new String[] {"picocli.."}, "io.regionfs.cli..");
     onlyIn(

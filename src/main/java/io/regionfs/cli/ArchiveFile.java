@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.Directories;
+import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.state.Directories;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

@@ -1,8 +1,8 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
 import io.regionfs.archive.Progress;
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.Json;
 import io.regionfs.posix.Processes;
 import io.regionfs.threads.DaemonThreads;
 import java.io.PrintWriter;

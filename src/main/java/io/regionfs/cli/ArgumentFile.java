@@ -1,6 +1,6 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.Directories;
+import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.TextFiles;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
+import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.ControlClient;
 import java.io.PrintWriter;
 import java.nio.file.Path;

@@ -1,8 +1,8 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.Directories;
-import io.regionfs.daemon.Json;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
+import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.UserInput;
 import java.io.IOException;
 import java.io.PrintWriter;

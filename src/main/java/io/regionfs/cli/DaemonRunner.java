@@ -1,9 +1,9 @@
 package io.regionfs.cli;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.LongWork;
+import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.ServingProcess;
+import io.regionfs.daemon.state.LongWork;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.ServiceNotification;
 import java.io.IOException;

@@ -1,11 +1,11 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
 import io.regionfs.cli.doctor.Doctor;
 import io.regionfs.cli.doctor.FabricCheck;
 import io.regionfs.cli.doctor.Finding;
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.Json;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;

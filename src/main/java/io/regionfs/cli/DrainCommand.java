@@ -1,6 +1,6 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Objects;

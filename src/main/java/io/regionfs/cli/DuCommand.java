@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.Json;
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.Json;
 import io.regionfs.posix.Users;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;

@@ -3,12 +3,12 @@ package io.regionfs.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
 import io.regionfs.cli.FabricMeasurement.Figures;
 import io.regionfs.cli.FabricMeasurement.Job;
 import io.regionfs.cli.FabricMeasurement.Target;
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.Json;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.LibC;
 import io.regionfs.verbs.Access;

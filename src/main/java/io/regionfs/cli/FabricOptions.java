@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.auth.ClusterSecret;
-import io.regionfs.daemon.CommandException;
 import io.regionfs.model.UserInput;
 import io.regionfs.verbs.device.DeviceName;
 import io.regionfs.verbs.disni.FabricRequest;

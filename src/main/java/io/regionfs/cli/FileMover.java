@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.Processes;
 import java.io.PrintWriter;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Map;

@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.model.UserInput;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,10 +1,10 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.archive.ArchiveSource;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.TreeLoader;
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.Directories;
+import io.regionfs.daemon.state.Directories;
 import io.regionfs.posix.FileStat;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;

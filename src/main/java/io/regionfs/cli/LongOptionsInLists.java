@@ -1,6 +1,6 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.MountWords;
+import io.regionfs.daemon.options.MountWords;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

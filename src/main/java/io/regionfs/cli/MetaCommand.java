@@ -1,15 +1,15 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Program;
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.Directories;
 import io.regionfs.daemon.MetaDaemon;
-import io.regionfs.daemon.MetaOptions;
 import io.regionfs.daemon.OpenPorts;
-import io.regionfs.daemon.Program;
-import io.regionfs.daemon.ReplicaAddresses;
-import io.regionfs.daemon.WebPage;
+import io.regionfs.daemon.meta.MetaOptions;
+import io.regionfs.daemon.meta.ReplicaAddresses;
+import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.UserInput;
+import io.regionfs.monitor.WebPage;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
+import io.regionfs.admin.CommandException;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.UserInput;

@@ -1,8 +1,8 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.ReplicaAddresses;
-import io.regionfs.daemon.ReplicaCalls;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ReplicaCalls;
+import io.regionfs.daemon.meta.ReplicaAddresses;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.ReplicaAddress;
 import java.io.IOException;

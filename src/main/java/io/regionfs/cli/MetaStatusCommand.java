@@ -1,11 +1,11 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.Json;
+import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.auth.Refusal;
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.Json;
 import io.regionfs.daemon.OpenPorts;
-import io.regionfs.daemon.ReplicaCalls;
-import io.regionfs.daemon.Sizes;
+import io.regionfs.model.Sizes;
 import io.regionfs.proto.AdministrationReply;
 import io.regionfs.proto.ReplicaAddress;
 import java.io.IOException;

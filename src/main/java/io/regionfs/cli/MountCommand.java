@@ -1,14 +1,14 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.Directories;
-import io.regionfs.daemon.HugePageUse;
-import io.regionfs.daemon.LogoutCleanup;
-import io.regionfs.daemon.MountDirectory;
-import io.regionfs.daemon.MountFlags;
 import io.regionfs.daemon.Node;
-import io.regionfs.daemon.NodeOptions;
+import io.regionfs.daemon.options.HugePageUse;
+import io.regionfs.daemon.options.MountFlags;
+import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.LogoutCleanup;
+import io.regionfs.daemon.state.MountDirectory;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.MountTable;

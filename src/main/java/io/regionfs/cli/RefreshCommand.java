@@ -1,8 +1,8 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.Directories;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.RunningMounts;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

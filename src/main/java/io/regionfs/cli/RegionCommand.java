@@ -1,8 +1,8 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.Json;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,12 +1,12 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.RpcTransports;
-import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.Directories;
-import io.regionfs.daemon.ReplicaCalls;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
 import io.regionfs.meta.Replicas;

@@ -1,9 +1,9 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.TreeSaver;
-import io.regionfs.daemon.CommandException;
-import io.regionfs.daemon.Directories;
+import io.regionfs.daemon.state.Directories;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;

@@ -1,14 +1,14 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.tls.Encryption;
 import io.regionfs.cli.doctor.Finding;
 import io.regionfs.cli.doctor.Finding.Verdict;
-import io.regionfs.daemon.CommandException;
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.Directories;
 import io.regionfs.daemon.OpenPorts;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.RunningMounts;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;

@@ -1,8 +1,8 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.SecretFile;
-import io.regionfs.daemon.CommandException;
 import io.regionfs.model.UserInput;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,11 +1,11 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
+import io.regionfs.admin.Program;
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.Directories;
-import io.regionfs.daemon.Json;
-import io.regionfs.daemon.Program;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ShellWords;
 import java.io.PrintWriter;

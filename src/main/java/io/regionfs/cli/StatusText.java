@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.daemon.OpenPorts;
-import io.regionfs.daemon.Sizes;
+import io.regionfs.model.Sizes;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Map;

@@ -1,9 +1,9 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.Json;
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.Directories;
-import io.regionfs.daemon.Json;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -1,6 +1,6 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
+import io.regionfs.admin.CommandException;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.util.ArrayList;

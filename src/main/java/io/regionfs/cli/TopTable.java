@@ -1,6 +1,6 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.Sizes;
+import io.regionfs.model.Sizes;
 import io.regionfs.posix.TerminalText;
 import java.time.Instant;
 import java.time.LocalTime;

@@ -1,14 +1,14 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Program;
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.Directories;
-import io.regionfs.daemon.Discarding;
-import io.regionfs.daemon.DiskCopy;
-import io.regionfs.daemon.KeptFiles;
-import io.regionfs.daemon.LongWork;
-import io.regionfs.daemon.Program;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.Checkpointer;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.Discarding;
+import io.regionfs.daemon.state.KeptFiles;
+import io.regionfs.daemon.state.LongWork;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -120,7 +120,7 @@ final class UmountCommand implements Callable<Integer> {
 
   private void awaitEnd(RunningMounts.Entry node) throws InterruptedException {
     if (discard) {
-      DiskCopy.unwanted(node.stateDirectory());
+      Checkpointer.unwanted(node.stateDirectory());
     }
     MountRemoval.awaitEnd(node, DEADLINE, new WorkDisplay(node.stateDirectory(), this::warn));
   }
@@ -201,7 +201,7 @@ final class UmountCommand implements Callable<Integer> {
     if (!ended) {
       say("its node was killed: its files are kept in " + node.memoryDirectory() + way);
     } else {
-      KeptFiles.in(state).ifPresent(kept -> say(kept.text() + DiskCopy.text(state) + way));
+      KeptFiles.in(state).ifPresent(kept -> say(kept.text() + Checkpointer.text(state) + way));
       LongWork last = LongWork.in(state);
       if (last.failed()) {
         throw new CommandException(last.text());

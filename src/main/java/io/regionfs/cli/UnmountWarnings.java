@@ -1,8 +1,8 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.CommandException;
+import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.RunningMounts;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.LongWork;
+import io.regionfs.daemon.state.LongWork;
 import io.regionfs.threads.DaemonThreads;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;

@@ -1,5 +1,8 @@
 package io.regionfs.daemon;
 
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.IOException;

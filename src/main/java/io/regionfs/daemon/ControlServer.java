@@ -1,6 +1,8 @@
 package io.regionfs.daemon;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
 import io.regionfs.model.FsException;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;

@@ -1,5 +1,6 @@
 package io.regionfs.daemon;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
@@ -8,6 +9,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.monitor.RenewedValue;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Reply;

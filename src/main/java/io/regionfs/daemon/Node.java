@@ -2,13 +2,25 @@ package io.regionfs.daemon;
 
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Program;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcTransports;
 import io.regionfs.client.ServiceProbe;
-import io.regionfs.daemon.activity.ClusterActivity;
-import io.regionfs.daemon.activity.NodeActivity;
+import io.regionfs.daemon.meta.EmbeddedMetadata;
+import io.regionfs.daemon.options.MountFlags;
+import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.options.Squash;
+import io.regionfs.daemon.state.Checkpointer;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.KeptFiles;
+import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.MountDirectory;
+import io.regionfs.daemon.state.NodeState;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.daemon.state.StateLock;
 import io.regionfs.data.FollowingRegions;
 import io.regionfs.data.RemoteOptions;
 import io.regionfs.data.RemoteRegions;
@@ -32,6 +44,16 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.monitor.ActivityReport;
+import io.regionfs.monitor.FabricReport;
+import io.regionfs.monitor.KnownPeers;
+import io.regionfs.monitor.MetadataReport;
+import io.regionfs.monitor.MetricsEndpoint;
+import io.regionfs.monitor.NodeMetrics;
+import io.regionfs.monitor.PageData;
+import io.regionfs.monitor.WebPage;
+import io.regionfs.monitor.activity.ClusterActivity;
+import io.regionfs.monitor.activity.NodeActivity;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Processes;
 import io.regionfs.proto.Origin;
@@ -98,7 +120,7 @@ public final class Node implements ServingProcess {
   private String openPorts = "";
   private @Nullable EmbeddedMetadata embedded;
   private @Nullable FuseMount mount;
-  private @Nullable DiskCopy diskCopy;
+  private @Nullable Checkpointer checkpointer;
 
   /** Completes with the reason if another process has joined as this node. */
   private final CompletableFuture<String> replacement = new CompletableFuture<>();
@@ -136,8 +158,8 @@ public final class Node implements ServingProcess {
     refuseIfMounted(running);
     lifetimes.add("state lock", StateLock.take(options.stateDirectory()));
     NodeState state = NodeState.open(options, LentDirectory.base(options));
-    DiskCopy copy = lifetimes.add("copy on disk", DiskCopy.open(options, state, running));
-    diskCopy = copy;
+    Checkpointer copy = lifetimes.add("copy on disk", Checkpointer.open(options, state, running));
+    checkpointer = copy;
     ClusterSecret secret = ClusterSecret.in(options.secretFile());
     if (secret.isOfReadOnlyHost() && !readOnlyHost()) {
       throw new CommandException(
@@ -632,13 +654,13 @@ public final class Node implements ServingProcess {
 
   @Override
   public boolean hasLeftWork() {
-    return diskCopy != null && diskCopy.hasFailed();
+    return checkpointer != null && checkpointer.hasFailed();
   }
 
   @Override
   public void close() {
-    if (diskCopy != null) {
-      diskCopy.end();
+    if (checkpointer != null) {
+      checkpointer.end();
     }
     lifetimes.close();
     if (membership != null) {

@@ -1,6 +1,9 @@
 package io.regionfs.daemon;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.monitor.ActivityReport;
 import java.net.InetSocketAddress;
 import java.util.HashMap;
 import java.util.List;

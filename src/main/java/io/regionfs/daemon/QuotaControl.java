@@ -1,5 +1,6 @@
 package io.regionfs.daemon;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.QuotaLimits;
 import io.regionfs.meta.QuotaReport;

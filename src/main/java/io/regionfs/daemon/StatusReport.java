@@ -2,10 +2,17 @@ package io.regionfs.daemon;
 
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.fuse.FuseMount;
 import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.meta.Membership;
+import io.regionfs.monitor.ActivityReport;
+import io.regionfs.monitor.ClusterHealth;
+import io.regionfs.monitor.FabricReport;
+import io.regionfs.monitor.HurtFiles;
+import io.regionfs.monitor.MetadataReport;
+import io.regionfs.monitor.Troubles;
 import io.regionfs.replication.PendingResyncs;
 import io.regionfs.replication.Replicator;
 import io.regionfs.store.LentMemory;

@@ -1,11 +1,13 @@
 package io.regionfs.daemon;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.monitor.MetadataReport;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;

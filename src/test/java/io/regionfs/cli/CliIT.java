@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.regionfs.admin.Json;
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.Json;
-import io.regionfs.daemon.LentDirectory;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.io.InputStream;

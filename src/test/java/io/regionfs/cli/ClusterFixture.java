@@ -3,8 +3,8 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.Directories;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,9 +2,9 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.daemon.DiskCopy;
-import io.regionfs.daemon.LentDirectory;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.Checkpointer;
+import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -51,7 +51,7 @@ class KeepOnDiskIT {
     String before = listing();
     LibC.INSTANCE.kill(Math.toIntExact(node.pid()), SIGTERM);
     Shell.await("the node has ended", () -> !node.isRunning());
-    assertThat(DiskCopy.text(node.stateDirectory())).contains("on disk in " + disk);
+    assertThat(Checkpointer.text(node.stateDirectory())).contains("on disk in " + disk);
 
     LentDirectory.remove(node.memoryDirectory()); // unmounts the tmpfs, as a restart does
     assertThat(node.memoryDirectory()).doesNotExist();

@@ -2,7 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.daemon.Json;
+import io.regionfs.admin.Json;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

@@ -2,8 +2,8 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.admin.Json;
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.Json;
 import io.regionfs.posix.LibC;
 import io.regionfs.testing.TimedOut;
 import java.io.IOException;

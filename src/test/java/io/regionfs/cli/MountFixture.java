@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.Discarding;
-import io.regionfs.daemon.KeptFiles;
-import io.regionfs.daemon.LentDirectory;
-import io.regionfs.daemon.RunningMounts;
+import io.regionfs.daemon.state.Discarding;
+import io.regionfs.daemon.state.KeptFiles;
+import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountTable;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.daemon.Json;
+import io.regionfs.admin.Json;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

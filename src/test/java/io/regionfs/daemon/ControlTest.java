@@ -3,6 +3,8 @@ package io.regionfs.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import java.net.UnixDomainSocketAddress;

@@ -1,8 +1,8 @@
 package io.regionfs.cli.doctor;
 
-import io.regionfs.daemon.Directories;
-import io.regionfs.daemon.LogoutCleanup;
-import io.regionfs.daemon.Sizes;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.LogoutCleanup;
+import io.regionfs.model.Sizes;
 import io.regionfs.posix.MemoryGroup;
 import java.io.IOException;
 import java.nio.file.FileStore;

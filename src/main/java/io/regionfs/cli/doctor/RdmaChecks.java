@@ -1,6 +1,6 @@
 package io.regionfs.cli.doctor;
 
-import io.regionfs.daemon.Directories;
+import io.regionfs.daemon.state.Directories;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.DeviceFiles;
 import io.regionfs.verbs.device.Libraries;

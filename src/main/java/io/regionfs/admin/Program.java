@@ -1,0 +1,45 @@
+package io.regionfs.admin;
+
+import io.regionfs.posix.ShellWords;
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** Formats commands of this program for messages. The user can paste them into the same shell. */
+public final class Program {
+  private static final String NAME = "regionfs";
+
+  private Program() {}
+
+  /**
+   * Quotes the words if necessary. The command begins with the program's name if that is in the
+   * PATH, else with its full path.
+   */
+  public static String command(Object... words) {
+    return ShellWords.command(Stream.concat(Stream.of(called()), Stream.of(words)).toArray());
+  }
+
+  private static String called() {
+    String launcher = System.getProperty("regionfs.launcher");
+    String path = System.getenv("PATH");
+    if (launcher == null || path == null) {
+      return NAME;
+    }
+    boolean found =
+        Pattern.compile(File.pathSeparator, Pattern.LITERAL)
+            .splitAsStream(path)
+            .map(directory -> Path.of(directory, NAME))
+            .anyMatch(program -> isSame(program, launcher));
+    return found ? NAME : launcher;
+  }
+
+  private static boolean isSame(Path program, String launcher) {
+    try {
+      return program.toRealPath().toString().equals(launcher);
+    } catch (IOException e) {
+      return false; // there is none
+    }
+  }
+}

@@ -1,0 +1,124 @@
+package io.regionfs.daemon.meta;
+
+import com.google.errorprone.annotations.MustBeClosed;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.regionfs.client.Addresses;
+import io.regionfs.client.Lifetimes;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.Discarding;
+import io.regionfs.daemon.state.KeptFiles;
+import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcHandler;
+import io.regionfs.rpc.RpcTransport;
+import io.regionfs.rpc.local.LocalTransport;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.UUID;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The metadata service of a mount without {@code --meta}: one replica, with its data in the mount's
+ * state directory. Other hosts reach it at the node's address. The node itself calls it without the
+ * network.
+ */
+public final class EmbeddedMetadata implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(EmbeddedMetadata.class);
+  private static final int ID = 1;
+
+  private final Path stateDirectory;
+  private final Lifetimes lifetimes;
+  private final MetadataReplica replica;
+  private final RpcClient client;
+  private boolean discard;
+
+  private EmbeddedMetadata(
+      Path stateDirectory, Lifetimes lifetimes, MetadataReplica replica, RpcClient client) {
+    this.stateDirectory = stateDirectory;
+    this.lifetimes = lifetimes;
+    this.replica = replica;
+    this.client = client;
+  }
+
+  /**
+   * Starts the service and returns when it answers.
+   *
+   * @param address the address for calls of other hosts
+   * @param recalls the transport for calls from the service to nodes
+   * @throws IOException if the stored data cannot be read; the message says what to do
+   */
+  @MustBeClosed
+  public static EmbeddedMetadata open(
+      Path stateDirectory, InetSocketAddress address, RpcTransport recalls, MeterRegistry registry)
+      throws IOException, InterruptedException {
+    Lifetimes lifetimes = new Lifetimes();
+    boolean opened = false;
+    try {
+      EmbeddedMetadata metadata = start(stateDirectory, address, recalls, registry, lifetimes);
+      opened = true;
+      return metadata;
+    } finally {
+      if (!opened) {
+        lifetimes.close();
+      }
+    }
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
+  private static EmbeddedMetadata start(
+      Path stateDirectory,
+      InetSocketAddress address,
+      RpcTransport recalls,
+      MeterRegistry registry,
+      Lifetimes lifetimes)
+      throws IOException, InterruptedException {
+    Path directory = Directories.makePrivate(stateDirectory.resolve(KeptFiles.METADATA));
+    String text = Addresses.text(address);
+    ReplicaIdentity identity = ReplicaIdentity.in(directory, ID, text);
+    if (identity.clusterId().isEmpty()) {
+      identity = identity.in(UUID.randomUUID().toString(), List.of(ID + "=" + text));
+      identity.keepWithLog(directory);
+    }
+    MetadataReplica replica =
+        lifetimes.add(
+            "metadata service",
+            MetadataReplica.open(
+                MetadataReplica.alone(directory, identity.at(text)), text, recalls, registry));
+    LocalTransport local = lifetimes.add("local calls", new LocalTransport());
+    lifetimes.add("local metadata", local.serve(address, replica));
+    RpcClient client = lifetimes.add("metadata calls", local.client(address));
+    new ReplicaRegistration(identity, List.of(client)).carryOut();
+    return new EmbeddedMetadata(stateDirectory, lifetimes, replica, client);
+  }
+
+  /** The handler for calls of other hosts. */
+  public RpcHandler service() {
+    return replica;
+  }
+
+  /** The client for this node. */
+  public RpcClient client() {
+    return client;
+  }
+
+  /** The number of files, directories and symlinks, without the root. */
+  public long inodes() {
+    return replica.inodes() - 1;
+  }
+
+  /** Deletes all names when the service is closed. */
+  public void discardAtEnd() {
+    discard = true;
+  }
+
+  @Override
+  public void close() throws IOException {
+    lifetimes.close();
+    if (discard) {
+      Discarding.names(stateDirectory).forEach(left -> LOG.warn("{} stays", left));
+    }
+  }
+}

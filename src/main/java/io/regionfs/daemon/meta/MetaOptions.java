@@ -1,0 +1,79 @@
+package io.regionfs.daemon.meta;
+
+import io.regionfs.client.Addresses;
+import io.regionfs.verbs.disni.FabricRequest;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The options of a replica of the metadata service. All paths are absolute.
+ *
+ * @param peers all replicas, including this one
+ * @param joins whether the replica waits until an existing cluster adds it
+ * @param electionTimeout how long the leader may be silent before the replicas elect another
+ * @param leaseReads see the description of the option
+ * @param minFreeBytes with less free disk space, the service is read-only
+ * @param metrics the address for Prometheus; null: there are no metrics
+ * @param page the address for the page that shows the cluster; null: there is none
+ * @param secretFile has the cluster's secret; null: there is none
+ */
+public record MetaOptions(
+    int id,
+    ReplicaAddresses peers,
+    boolean joins,
+    InetSocketAddress listen,
+    Path stateDirectory,
+    Duration electionTimeout,
+    boolean leaseReads,
+    boolean fsync,
+    long minFreeBytes,
+    @Nullable InetSocketAddress metrics,
+    @Nullable InetSocketAddress page,
+    FabricRequest fabric,
+    @Nullable Path secretFile) {
+  private static final Duration SHORTEST_TIMEOUT = Duration.ofMillis(100);
+  private static final Duration LONGEST_TIMEOUT = Duration.ofMinutes(1);
+
+  public MetaOptions {
+    peers.check(id, listen, joins);
+    if (electionTimeout.compareTo(SHORTEST_TIMEOUT) < 0
+        || electionTimeout.compareTo(LONGEST_TIMEOUT) > 0) {
+      throw new IllegalArgumentException(
+          "--election-timeout must be 100 to 60000 ms: " + electionTimeout.toMillis());
+    }
+  }
+
+  /** The command line from which {@code regionfs meta} reads the same options. */
+  public List<String> commandLine() {
+    List<String> words = new ArrayList<>(List.of("meta"));
+    words.addAll(List.of("--id", Integer.toString(id), "--peers", peers.text()));
+    if (joins) {
+      words.add("--join");
+    }
+    words.addAll(List.of("--listen", Addresses.text(listen)));
+    words.addAll(List.of("--state-dir", stateDirectory.toString()));
+    words.addAll(List.of("--election-timeout", Long.toString(electionTimeout.toMillis())));
+    if (leaseReads) {
+      words.add("--lease-reads");
+    }
+    if (!fsync) {
+      words.add("--no-fsync");
+    }
+    words.addAll(List.of("--min-free", Long.toString(minFreeBytes)));
+    if (metrics != null) {
+      words.addAll(List.of("--metrics-listen", Addresses.text(metrics)));
+    }
+    if (page != null) {
+      words.addAll(List.of("--http", Addresses.text(page)));
+    }
+    words.addAll(fabric.commandLine());
+    if (secretFile != null) {
+      words.addAll(List.of("--secret-file", secretFile.toString()));
+    }
+    return words;
+  }
+}

@@ -1,0 +1,143 @@
+package io.regionfs.daemon.meta;
+
+import com.google.errorprone.annotations.MustBeClosed;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.regionfs.client.Addresses;
+import io.regionfs.client.Lifetimes;
+import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.metaserver.Administrator;
+import io.regionfs.metaserver.MetadataOptions;
+import io.regionfs.metaserver.MetadataService;
+import io.regionfs.metaserver.raft.LatestSnapshot;
+import io.regionfs.metaserver.raft.RaftLog;
+import io.regionfs.metaserver.raft.RaftOptions;
+import io.regionfs.metaserver.state.Replica;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.RpcHandler;
+import io.regionfs.rpc.RpcResponder;
+import io.regionfs.rpc.RpcTransport;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.ToDoubleFunction;
+
+/** One replica of a metadata service: its state, its log, and the handlers of calls. */
+public final class MetadataReplica implements RpcHandler, AutoCloseable {
+  /**
+   * Without this property, protobuf prints a warning on stderr for each message class of the Raft
+   * engine, because an old protoc generated them.
+   */
+  private static final String OLD_MESSAGES = "com.google.protobuf.use_unsafe_pre22_gencode";
+
+  private final Lifetimes lifetimes = new Lifetimes();
+  private final Replica replica = new Replica();
+  private final RaftLog log;
+  private final MetadataService service;
+  private final Administrator administrator;
+
+  @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
+  private MetadataReplica(
+      RaftOptions options, String name, RpcTransport recalls, MeterRegistry registry)
+      throws IOException {
+    System.setProperty(OLD_MESSAGES, "");
+    log = lifetimes.add("log", RaftLog.open(options, replica));
+    administrator = new Administrator(replica, log, log);
+    service =
+        lifetimes.add(
+            "service",
+            new MetadataService(
+                new MetadataOptions(options.clusterId(), name, MetadataOptions.DEFAULT_LEASE),
+                replica,
+                log,
+                log,
+                recalls,
+                registry));
+    measure(registry, "regionfs.meta.snapshots", LatestSnapshot::count);
+    measure(registry, "regionfs.meta.snapshot.bytes", LatestSnapshot::bytes);
+    measure(registry, "regionfs.meta.snapshot.pause.seconds", last -> seconds(last.pause()));
+    measure(registry, "regionfs.meta.snapshot.writing.seconds", last -> seconds(last.writing()));
+  }
+
+  /** Adds a metric of the last snapshot that this replica has taken since its start. */
+  private void measure(MeterRegistry registry, String name, ToDoubleFunction<LatestSnapshot> what) {
+    Gauge.builder(name, log, source -> what.applyAsDouble(source.lastSnapshot()))
+        .description("Of the last snapshot taken here")
+        .strongReference(true)
+        .register(registry);
+  }
+
+  private static double seconds(Duration duration) {
+    return duration.toNanos() / 1e9;
+  }
+
+  /**
+   * Opens the replica in its directory.
+   *
+   * @param name the address for calls, shown in the status
+   * @param recalls the transport for calls from the service to nodes
+   * @throws IOException if the stored data cannot be read; the message says what to do
+   */
+  @MustBeClosed
+  public static MetadataReplica open(
+      RaftOptions options, String name, RpcTransport recalls, MeterRegistry registry)
+      throws IOException {
+    return new MetadataReplica(options, name, recalls, registry);
+  }
+
+  /** The options for a replica of a service with several replicas. */
+  public static RaftOptions options(MetaOptions options, ReplicaIdentity identity) {
+    boolean waits = identity.voters().isEmpty();
+    Map<Integer, InetSocketAddress> replicas =
+        new HashMap<>(
+            waits
+                ? options.peers().addresses()
+                : ReplicaAddresses.parse(identity.voters()).addresses());
+    return RaftOptions.of(
+            identity.id(),
+            replicas,
+            waits ? RaftOptions.Role.JOINER : RaftOptions.Role.FOUNDER,
+            options.stateDirectory().resolve(ReplicaIdentity.LOG),
+            identity.clusterId())
+        .withElectionTimeout(options.electionTimeout())
+        .withLeaseReads(options.leaseReads())
+        .withFsync(options.fsync())
+        .withMinFreeBytes(options.minFreeBytes());
+  }
+
+  /** The options for a replica that stays alone. */
+  static RaftOptions alone(Path directory, ReplicaIdentity identity) {
+    return RaftOptions.of(
+        identity.id(),
+        Map.of(identity.id(), Addresses.service(identity.address())),
+        RaftOptions.Role.HERMIT,
+        directory.resolve(ReplicaIdentity.LOG),
+        identity.clusterId());
+  }
+
+  @Override
+  public void handle(Request request, RpcResponder responder) {
+    if (request.hasAdministration()) {
+      administrator.handle(request, responder);
+    } else {
+      service.handle(request, responder);
+    }
+  }
+
+  /** Whether the cluster has this replica as a member. */
+  public boolean isMember(int id) {
+    return log.status().getVotersList().stream().anyMatch(voter -> voter.getId() == id);
+  }
+
+  long inodes() {
+    return replica.read(namespace -> namespace.inodes().count());
+  }
+
+  @Override
+  public void close() {
+    lifetimes.close();
+  }
+}

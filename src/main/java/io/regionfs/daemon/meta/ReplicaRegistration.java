@@ -1,0 +1,110 @@
+package io.regionfs.daemon.meta;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ReplicaCalls;
+import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.model.Errno;
+import io.regionfs.posix.LibC;
+import io.regionfs.proto.AddReplica;
+import io.regionfs.proto.Found;
+import io.regionfs.proto.OpenSession;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Registers a replica when it starts, by ordinary commands: the id of the cluster, the owner of the
+ * root directory, and the replica's disk. Repeating these commands changes nothing.
+ */
+public final class ReplicaRegistration {
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicaRegistration.class);
+  private static final Duration ATTEMPT = Duration.ofSeconds(5);
+  private static final long FIRST_PAUSE_MILLIS = 5;
+  private static final long LONGEST_PAUSE_MILLIS = 500;
+
+  private final ReplicaIdentity identity;
+  private final List<RpcClient> replicas;
+  private final long client = new SecureRandom().nextLong() | 1;
+  private long sequence;
+  private int current;
+
+  /**
+   * @param replicas clients for all replicas, including this one; the caller closes them
+   */
+  public ReplicaRegistration(ReplicaIdentity identity, List<RpcClient> replicas) {
+    this.identity = identity;
+    this.replicas = List.copyOf(replicas);
+  }
+
+  /**
+   * Registers the replica. Waits for a leader without a time limit.
+   *
+   * @throws CommandException if the replica must not take part
+   */
+  public void carryOut() throws InterruptedException {
+    command(
+        Operation.newBuilder()
+            .setOpenSession(OpenSession.newBuilder().setClusterId("").build())
+            .build());
+    command(
+        Operation.newBuilder()
+            .setFound(
+                Found.newBuilder()
+                    .setClusterId(identity.clusterId())
+                    .setUid(LibC.INSTANCE.getuid())
+                    .setGid(LibC.INSTANCE.getgid()))
+            .build());
+    command(
+        Operation.newBuilder()
+            .setAddReplica(AddReplica.newBuilder().setId(identity.id()).setDisk(identity.disk()))
+            .build());
+  }
+
+  private void command(Operation operation) throws InterruptedException {
+    sequence++;
+    Request request =
+        ReplicaCalls.envelope(client)
+            .setSequence(sequence)
+            .setAcknowledged(sequence - 1)
+            .setOperation(operation)
+            .build();
+    for (int attempt = 0; ; attempt++) {
+      Reply reply = attempt(request);
+      if (reply != null && reply.getErrno() == 0) {
+        return;
+      }
+      if (reply != null && isFinal(reply)) {
+        throw new CommandException(reply.getDetail());
+      }
+      long pause = FIRST_PAUSE_MILLIS << Math.min(attempt / replicas.size(), Integer.SIZE / 2);
+      TimeUnit.MILLISECONDS.sleep(Math.min(pause, LONGEST_PAUSE_MILLIS));
+    }
+  }
+
+  /** Other errors are temporary, for example a full disk or a change of the leader. */
+  private static boolean isFinal(Reply reply) {
+    return reply.getErrno() == Errno.EEXIST.code() || reply.getErrno() == Errno.EINVAL.code();
+  }
+
+  private @Nullable Reply attempt(Request request) throws InterruptedException {
+    try {
+      Reply reply = replicas.get(current).call(request, ATTEMPT);
+      if (reply.getErrno() != Errno.EAGAIN.code()) {
+        return reply;
+      }
+    } catch (RpcException e) {
+      LOG.debug("Not answered: {}", e.getMessage());
+    }
+    current = (current + 1) % replicas.size();
+    return null;
+  }
+}

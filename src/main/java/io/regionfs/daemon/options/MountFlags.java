@@ -1,0 +1,267 @@
+package io.regionfs.daemon.options;
+
+import io.regionfs.fs.Coherence;
+import io.regionfs.fs.Lifetime;
+import io.regionfs.fuse.transport.Transport;
+import io.regionfs.model.UserInput;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The options of {@code -o}, in the format of mount(8) and /etc/fstab.
+ *
+ * @param allowOther whether other users may use the mount
+ * @param readOnly whether this mount allows no changes
+ * @param timeout how long a call waits for a host or service that does not answer; null: without
+ *     limit
+ * @param transport how requests get from the kernel to the node
+ * @param passThrough whether the kernel may use the memory of files itself, at their home
+ * @param cache whether the kernel may cache other hosts' files under leases
+ * @param coherence when mappings are brought up to date
+ * @param dirsync whether a change of names returns only when the metadata service has committed it
+ * @param lifetime how long files live that are created through this mount
+ * @param squash whose rights are reduced to those of the user nobody
+ * @param readOnlyHost whether the whole node may change nothing, and lends no memory; then this
+ *     mount is read-only, too
+ * @param accessTimes whether reading moves a file's access time
+ * @param replicas on how many hosts the bytes of files are that are made through this mount, unless
+ *     their directory says something else
+ * @param kernel options for the kernel or libfuse: nosuid, suid, nonempty, fsname=SOURCE …
+ */
+public record MountFlags(
+    boolean allowOther,
+    boolean readOnly,
+    @Nullable Duration timeout,
+    Transport transport,
+    boolean passThrough,
+    boolean cache,
+    Coherence coherence,
+    Lifetime lifetime,
+    boolean dirsync,
+    Squash squash,
+    boolean readOnlyHost,
+    boolean accessTimes,
+    int replicas,
+    List<String> kernel) {
+  private static final boolean PASS_THROUGH = true;
+  public static final MountFlags NONE =
+      new MountFlags(
+          false,
+          false,
+          null,
+          Transport.AUTO,
+          PASS_THROUGH,
+          true,
+          Coherence.OPEN,
+          Lifetime.FILE,
+          false,
+          Squash.NONE,
+          false,
+          true,
+          1,
+          List.of());
+  private static final Duration SOFT = Duration.ofSeconds(30);
+  private static final String NON_EMPTY = "nonempty";
+  private static final String READ_ONLY_HOST = "read_only_host";
+  private static final String REPLICAS = "replicas=";
+  private static final String NO_CACHE = "nocache";
+  private static final String NO_ACCESS_TIMES = "noatime";
+
+  /** What the mount table shows as the mount's source. */
+  private static final String SOURCE = "fsname=";
+
+  /** Options for the kernel, each with the one that it replaces. */
+  private static final Map<String, String> KERNEL =
+      Map.of(
+          "nosuid", "suid", "suid", "nosuid", "nodev", "dev", "dev", "nodev", "noexec", "exec",
+          "exec", "noexec", NON_EMPTY, "");
+
+  /** Of those, what is so without them. */
+  private static final Set<String> DEFAULTS = Set.of("exec");
+
+  public MountFlags {
+    kernel = List.copyOf(kernel);
+  }
+
+  /**
+   * @param options lists of options, separated by commas
+   * @throws IllegalArgumentException if an option is unknown; the message names the first one
+   */
+  public static MountFlags parse(List<String> options) {
+    boolean allowOther = false;
+    boolean readOnly = false;
+    boolean soft = false;
+    Duration timeout = null;
+    Transport transport = Transport.AUTO;
+    boolean passThrough = PASS_THROUGH;
+    boolean cache = true;
+    Coherence coherence = Coherence.OPEN;
+    Lifetime lifetime = Lifetime.FILE;
+    boolean dirsync = false;
+    Squash squash = Squash.NONE;
+    boolean readOnlyHost = false;
+    boolean accessTimes = true;
+    int replicas = 1;
+    Set<String> kernel = new LinkedHashSet<>();
+    for (String option : MountWords.split(options)) {
+      String name = option.split("=", 2)[0];
+      if (name.equals("allow_other")) {
+        allowOther = isOn(name, option);
+      } else if (name.equals("ro") || name.equals("rw")) {
+        readOnly = name.equals("ro") == isOn(name, option);
+      } else if (name.equals(READ_ONLY_HOST)) {
+        readOnlyHost = isOn(name, option);
+      } else if (name.equals("atime") || name.equals(NO_ACCESS_TIMES)) {
+        accessTimes = name.equals("atime") == isOn(name, option);
+      } else if (name.equals("dirsync") || name.equals("sync")) {
+        // What write(2) has written is in the memory of the file's home in any case.
+        dirsync = isOn(name, option);
+      } else if (option.startsWith("squash=")) {
+        squash = Squash.parse(MountWords.value(option));
+      } else if (option.startsWith(REPLICAS)) {
+        replicas = UserInput.replicas(MountWords.value(option));
+      } else if (name.equals("soft")) {
+        soft = isOn(name, option);
+      } else if (option.startsWith("timeout=")) {
+        timeout = seconds(MountWords.value(option));
+      } else if (option.startsWith("transport=")) {
+        transport = Transport.parse(MountWords.value(option));
+      } else if (name.equals("passthrough") || name.equals("nopassthrough")) {
+        passThrough = name.equals("passthrough") == isOn(name, option);
+      } else if (name.equals("cache") || name.equals(NO_CACHE)) {
+        cache = name.equals("cache") == isOn(name, option);
+      } else if (option.startsWith("coherent=")) {
+        coherence = Coherence.parse(MountWords.value(option));
+      } else if (option.startsWith("lifetime=")) {
+        lifetime = Lifetime.parse(MountWords.value(option));
+      } else if (KERNEL.containsKey(option)) {
+        kernel.remove(KERNEL.get(option));
+        kernel.add(option);
+      } else if (option.startsWith(SOURCE)) {
+        kernel.removeIf(word -> word.startsWith(SOURCE));
+        kernel.add(SOURCE + MountWords.value(option));
+      } else if (!MountWords.hasNoEffect(option)) {
+        MountWords.refuseImpossible(option);
+        throw new IllegalArgumentException(
+            "unknown mount option '"
+                + option
+                + "' (known: allow_other, ro, soft, timeout=SECONDS, transport=NAME, passthrough,"
+                + " nopassthrough, nocache, coherent=open|notify|none, lifetime=file|owner, sync,"
+                + " dirsync, squash=root|none, read_only_host, noatime, replicas=1|2|3, suid, dev,"
+                + " noexec, nonempty, what only mount(8) uses, and the long options of 'regionfs"
+                + " mount' as memory=4G)");
+      }
+    }
+    kernel.removeAll(DEFAULTS);
+    return new MountFlags(
+        allowOther,
+        readOnly || readOnlyHost,
+        soft && timeout == null ? SOFT : timeout,
+        transport,
+        passThrough,
+        cache,
+        coherence,
+        lifetime,
+        dirsync,
+        squash,
+        readOnlyHost,
+        accessTimes,
+        replicas,
+        List.copyOf(kernel));
+  }
+
+  /** A switch is on if it stands alone, or else as its value says. */
+  private static boolean isOn(String name, String option) {
+    return option.equals(name) || UserInput.isOn(name, MountWords.value(option));
+  }
+
+  private static Duration seconds(String text) {
+    long seconds = UserInput.seconds("timeout", text);
+    if (seconds < 1 || seconds > 1_000_000) {
+      throw new IllegalArgumentException("timeout '" + text + "' is not between 1 and 1000000");
+    }
+    return Duration.ofSeconds(seconds);
+  }
+
+  /** With {@code coherent=none} pages stay until a refresh, which the page cache cannot allow. */
+  public boolean usesPageCache() {
+    return cache && coherence != Coherence.NONE;
+  }
+
+  /** Whether to mount over a directory that is not empty, which hides its contents. */
+  public boolean nonEmpty() {
+    return kernel.contains(NON_EMPTY);
+  }
+
+  /** Options that only root may use. fusermount would drop them silently. */
+  public List<String> onlyForRoot() {
+    return kernel.stream().filter(Set.of("suid", "dev")::contains).toList();
+  }
+
+  /** The options for libfuse and mount(2). */
+  public List<String> forKernel() {
+    List<String> words = new ArrayList<>();
+    kernel.forEach(word -> words.add(word.replace("\\", "\\\\").replace(",", "\\,")));
+    words.remove(NON_EMPTY); // it is passed separately
+    if (readOnly) {
+      words.add("ro");
+    }
+    return words;
+  }
+
+  /**
+   * The options as one {@code -o} list, which {@link #parse} can read; empty if all have their
+   * defaults.
+   */
+  public String text() {
+    Set<String> words = new LinkedHashSet<>();
+    for (String word : kernel) {
+      words.add(word.startsWith(SOURCE) ? SOURCE + '"' + MountWords.value(word) + '"' : word);
+    }
+    if (allowOther) {
+      words.add("allow_other");
+    }
+    if (readOnly) {
+      words.add("ro");
+    }
+    if (timeout != null) {
+      words.add("timeout=" + timeout.toSeconds());
+    }
+    if (transport != Transport.AUTO) {
+      words.add("transport=" + transport.text());
+    }
+    if (passThrough != PASS_THROUGH) {
+      words.add(passThrough ? "passthrough" : "nopassthrough");
+    }
+    if (!cache) {
+      words.add(NO_CACHE);
+    }
+    if (dirsync) {
+      words.add("dirsync");
+    }
+    if (squash != Squash.NONE) {
+      words.add("squash=" + squash.text());
+    }
+    if (readOnlyHost) {
+      words.add(READ_ONLY_HOST);
+    }
+    if (!accessTimes) {
+      words.add(NO_ACCESS_TIMES);
+    }
+    if (replicas != 1) {
+      words.add(REPLICAS + replicas);
+    }
+    if (lifetime != Lifetime.FILE) {
+      words.add("lifetime=" + lifetime.text());
+    }
+    if (coherence != Coherence.OPEN) {
+      words.add("coherent=" + coherence.text());
+    }
+    return String.join(",", words);
+  }
+}

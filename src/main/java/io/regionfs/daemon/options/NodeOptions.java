@@ -1,0 +1,90 @@
+package io.regionfs.daemon.options;
+
+import io.regionfs.client.Addresses;
+import io.regionfs.verbs.disni.FabricRequest;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The options of a node. All paths are absolute.
+ *
+ * @param metadata the replicas of the metadata service; empty: the node runs its own
+ * @param listen the address to listen at, with port 0 for any port; null: the node chooses
+ * @param memoryBytes the most to lend; 0: half of what is free
+ * @param memoryDirectory the node makes its directory for lent memory below this one
+ * @param keepOnDisk the directory for a copy of the memory while the node is stopped; null: there
+ *     is none
+ * @param name the name of the node; null: the host's name
+ * @param secretFile has the cluster's secret; null: there is none
+ * @param metrics the address for Prometheus; null: there are no metrics
+ * @param page the address for the page that shows the cluster; null: there is none
+ */
+public record NodeOptions(
+    Path mountPoint,
+    List<InetSocketAddress> metadata,
+    @Nullable InetSocketAddress listen,
+    long memoryBytes,
+    Path memoryDirectory,
+    HugePageUse hugePages,
+    Path stateDirectory,
+    @Nullable Path keepOnDisk,
+    @Nullable String name,
+    FabricRequest fabric,
+    @Nullable Path secretFile,
+    @Nullable InetSocketAddress metrics,
+    @Nullable InetSocketAddress page,
+    MountFlags flags) {
+  public NodeOptions {
+    metadata = List.copyOf(metadata);
+  }
+
+  public boolean ownsCluster() {
+    return metadata.isEmpty();
+  }
+
+  /** The command line from which {@code regionfs mount} reads the same options. */
+  public List<String> commandLine() {
+    List<String> words = new ArrayList<>(List.of("mount"));
+    if (!metadata.isEmpty()) {
+      words.add("--meta");
+      words.add(metadata.stream().map(Addresses::text).collect(Collectors.joining(",")));
+    }
+    if (listen != null) {
+      words.add("--listen");
+      words.add(
+          listen.getPort() == 0 ? listen.getAddress().getHostAddress() : Addresses.text(listen));
+    }
+    if (memoryBytes != 0) {
+      words.add("--memory");
+      words.add(Long.toString(memoryBytes));
+    }
+    words.addAll(List.of("--memory-dir", memoryDirectory.toString()));
+    words.addAll(List.of("--huge-pages", hugePages.word()));
+    words.addAll(List.of("--state-dir", stateDirectory.toString()));
+    if (keepOnDisk != null) {
+      words.addAll(List.of("--keep-on-disk", keepOnDisk.toString()));
+    }
+    if (name != null) {
+      words.addAll(List.of("--name", name));
+    }
+    words.addAll(fabric.commandLine());
+    if (secretFile != null) {
+      words.addAll(List.of("--secret-file", secretFile.toString()));
+    }
+    if (metrics != null) {
+      words.addAll(List.of("--metrics-listen", Addresses.text(metrics)));
+    }
+    if (page != null) {
+      words.addAll(List.of("--http", Addresses.text(page)));
+    }
+    if (!flags.text().isEmpty()) {
+      words.addAll(List.of("-o", flags.text()));
+    }
+    words.addAll(List.of("--", mountPoint.toString()));
+    return words;
+  }
+}

@@ -1,0 +1,232 @@
+package io.regionfs.daemon.state;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.options.HugePageUse;
+import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.posix.HugePages;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.ShellWords;
+import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.MemoryDirectory;
+import io.regionfs.verbs.DeviceLimits;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The directory of the memory that a node lends. Below the directory that the user chose, each node
+ * has its own, with a subdirectory for each cluster.
+ *
+ * <p>The files outlive the process as long as their names exist. When the node starts, it deletes
+ * the files of other clusters. When it ends, it deletes its directory if no files are left.
+ */
+public final class LentDirectory implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(LentDirectory.class);
+
+  /** A read-only host has no files, but the parts that keep them. */
+  private static final long UNUSED_BYTES = 1L << 20;
+
+  private final Path base;
+  private final LentMemoryOptions options;
+  private final String hugePages;
+  private final boolean found;
+  private final String refusal;
+  private final String remark;
+  private volatile boolean removable;
+
+  private LentDirectory(
+      Path base,
+      LentMemoryOptions options,
+      String hugePages,
+      boolean found,
+      String refusal,
+      String remark) {
+    this.base = base;
+    this.options = options;
+    this.hugePages = hugePages;
+    this.found = found;
+    this.refusal = refusal;
+    this.remark = remark;
+  }
+
+  /**
+   * @param state gets the path of the directory
+   * @param running the other nodes on this host, which lend memory too
+   * @param device limits of the RDMA device; null: the software device has none
+   * @throws IOException if the memory directory cannot be used; the message names it
+   */
+  public static LentDirectory prepare(
+      NodeOptions node,
+      String clusterId,
+      NodeState state,
+      RunningMounts running,
+      @Nullable DeviceLimits device)
+      throws IOException {
+    Path base = base(node);
+    checkPlace(node);
+    Directories.makePrivate(base);
+    boolean prepared = false;
+    try {
+      LentDirectory directory = prepare(node, base, clusterId, state, running, device);
+      prepared = true;
+      return directory;
+    } finally {
+      if (!prepared && KnownFiles.deleteIfEmpty(base.resolve(clusterId))) {
+        KnownFiles.deleteIfEmpty(base);
+      }
+    }
+  }
+
+  /**
+   * @throws IOException if there is no directory for the node's own one
+   */
+  static void checkPlace(NodeOptions node) throws IOException {
+    if (!Files.isDirectory(node.memoryDirectory())) {
+      throw new IOException(
+          "memory directory "
+              + node.memoryDirectory()
+              + " does not exist: give another --memory-dir, or "
+              + ShellWords.command("mkdir", node.memoryDirectory())
+              + " on a tmpfs");
+    }
+  }
+
+  private static LentDirectory prepare(
+      NodeOptions node,
+      Path base,
+      String clusterId,
+      NodeState state,
+      RunningMounts running,
+      @Nullable DeviceLimits device)
+      throws IOException {
+    LentFiles.checkComplete(base.resolve(clusterId), state.giveUp());
+    if (node.flags().readOnlyHost() && LentFiles.count(base) > 0) {
+      throw new CommandException(
+          "a read-only host lends no memory, but this one has files of an earlier mount in "
+              + base
+              + ": mount it without read_only_host and remove them, or give another --state-dir");
+    }
+    state.lends(base);
+    MemoryDirectory.deleteOthers(base, clusterId);
+    boolean found = Files.isDirectory(base.resolve(clusterId));
+    long held = LentFiles.heldBytes(base.resolve(clusterId));
+    MemoryRoom room = MemoryRoom.of(held, MemoryPromises.except(base, running));
+    long free = Files.getFileStore(node.memoryDirectory()).getUsableSpace();
+    MemoryRoom.Budget fit =
+        node.flags().readOnlyHost()
+            ? new MemoryRoom.Budget(UNUSED_BYTES, "")
+            : room.budget(node.memoryBytes(), free, held);
+    long budget = fit.bytes();
+    String policy = node.hugePages().policy(HugePages.policyOf(node.memoryDirectory()));
+    RegionLocation place =
+        RegionLocation.choose(base.resolve(clusterId), node.flags().passThrough(), budget, policy);
+    String hugePages =
+        HugePages.policyOf(
+            Files.isDirectory(place.files()) ? place.files() : node.memoryDirectory());
+    if (node.hugePages() == HugePageUse.ALWAYS && !HugePages.isHuge(hugePages)) {
+      throw new IOException(
+          "memory directory "
+              + node.memoryDirectory()
+              + " has no huge pages (huge="
+              + hugePages
+              + "): as root, mount -t tmpfs -o huge=always,size=SIZE tmpfs DIR, and --memory-dir"
+              + " DIR");
+    }
+    PinBudget pins = PinBudget.of(budget, device, node.fabric().pinning());
+    return new LentDirectory(
+        base,
+        new LentMemoryOptions(
+            base.resolve(clusterId),
+            place.files(),
+            budget,
+            node.hugePages() == HugePageUse.AUTO && !hugePages.equals("never"),
+            pins.bytes(),
+            pins.registrations(),
+            LentMemoryOptions.DEFAULT_MAX_MAPPINGS),
+        hugePages,
+        found,
+        place.refusal(),
+        fit.remark());
+  }
+
+  /** The directory of this node. */
+  public static Path base(NodeOptions node) {
+    return node.memoryDirectory()
+        .resolve(
+            "regionfs-" + LibC.INSTANCE.getuid() + "-" + Directories.nameOf(node.stateDirectory()));
+  }
+
+  public Path base() {
+    return base;
+  }
+
+  /** Whether the memory of an earlier run of this node in this cluster was there. */
+  public boolean wasFound() {
+    return found;
+  }
+
+  /** Why the node lends less than the user wanted, for display; empty: it does not. */
+  public String remark() {
+    return remark;
+  }
+
+  /** Why the kernel must not use the files itself, for display; empty: it may. */
+  public String passThroughRefusal() {
+    return refusal;
+  }
+
+  /** How files whose home is this node are served, and why, for display. */
+  public String passThroughText(boolean passesThrough) {
+    if (passesThrough) {
+      return "by the kernel itself (passthrough)";
+    }
+    return "by the node: "
+        + (refusal.isEmpty()
+            ? "the kernel does not take them (it takes Linux 6.9 and CAP_SYS_ADMIN)"
+            : refusal);
+  }
+
+  /** The huge-page policy of the directory's filesystem, as {@link HugePages} names it. */
+  public String hugePages() {
+    return hugePages;
+  }
+
+  public LentMemoryOptions options() {
+    return options;
+  }
+
+  /** Notes, when the node ends, whether the files can be deleted. */
+  public void settle(boolean nobodyNeedsIt) {
+    removable = nobodyNeedsIt;
+  }
+
+  /** Deletes the directory if the files can be deleted. The memory must be closed before. */
+  @Override
+  public void close() throws IOException {
+    if (removable) {
+      remove(base);
+    }
+  }
+
+  /**
+   * Deletes a node's directory, except files that a process uses.
+   *
+   * @return what is left and does not belong to a node
+   */
+  public static List<Path> remove(Path base) throws IOException {
+    MemoryDirectory.deleteOthers(base, "");
+    if (KnownFiles.deleteIfEmpty(base)) {
+      return List.of();
+    }
+    try (Stream<Path> left = Files.walk(base)) {
+      List<Path> files = left.filter(path -> !Files.isDirectory(path)).toList();
+      LOG.warn("Left in {}: {}", base, files);
+      return files.isEmpty() ? List.of(base) : files;
+    }
+  }
+}

@@ -1,0 +1,58 @@
+package io.regionfs.daemon.state;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.ShellWords;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * Checks and makes the mount point. If only the last directory of the path is missing, it is made.
+ * It stays after the mount.
+ */
+public final class MountDirectory {
+  private MountDirectory() {}
+
+  /**
+   * Checks the mount point at the beginning, so that the message comes at once. A stale mount
+   * cannot be examined, and is replaced.
+   *
+   * @throws CommandException if nothing can be mounted there
+   */
+  public static void check(Path path) {
+    if (MountTable.now().contains(path) || Files.isDirectory(path)) {
+      return;
+    }
+    if (Files.exists(path)) {
+      throw new CommandException(path + " is not a directory: name one to mount on");
+    }
+    Path parent = path.getParent();
+    if (parent != null && !Files.isDirectory(parent)) {
+      throw new CommandException(
+          path
+              + " does not exist, nor does "
+              + parent
+              + ": "
+              + ShellWords.command("mkdir", "-p", path));
+    }
+  }
+
+  public static void make(Path path) {
+    check(path);
+    if (MountTable.now().contains(path) || Files.isDirectory(path)) {
+      return;
+    }
+    try {
+      Files.createDirectory(path);
+    } catch (IOException e) {
+      throw new CommandException(
+          "cannot make directory "
+              + path
+              + ": "
+              + Directories.reason(e)
+              + ": name one that this user can write to",
+          e);
+    }
+  }
+}

@@ -1,0 +1,44 @@
+package io.regionfs.daemon.state;
+
+import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.verbs.DeviceLimits;
+import io.regionfs.verbs.device.MemoryLock;
+import io.regionfs.verbs.disni.Pinning;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How much of the lent memory may be registered with the device at a time. This is half of what the
+ * device and the limit of locked memory allow. The other half is for the node's own buffers and
+ * connections.
+ *
+ * @param registrations the most pieces that may be registered
+ */
+record PinBudget(long bytes, int registrations) {
+  /** At least so much, so that pieces of a useful size fit even if the node lends little. */
+  private static final long LEAST_BYTES = 64L << 20;
+
+  private static final int PAGE_BYTES = 4096;
+
+  static PinBudget of(long lentBytes, @Nullable DeviceLimits device, Pinning pinning)
+      throws IOException {
+    return of(lentBytes, device, pinning, MemoryLock.ofThisProcess());
+  }
+
+  /**
+   * @param device null: the software device, which does not lock memory
+   */
+  static PinBudget of(
+      long lentBytes, @Nullable DeviceLimits device, Pinning pinning, MemoryLock lock) {
+    long wanted = Math.max(lentBytes, LEAST_BYTES);
+    if (device == null) {
+      return new PinBudget(wanted, LentMemoryOptions.DEFAULT_MAX_EXPOSURES);
+    }
+    boolean locks = !(device.onDemandPaging() && pinning == Pinning.ON_DEMAND);
+    long lockable = locks ? lock.lockableBytes() / 2 : Long.MAX_VALUE;
+    long registrations =
+        Math.min(LentMemoryOptions.DEFAULT_MAX_EXPOSURES, device.registrations() / 2);
+    return new PinBudget(
+        Math.max(2 * PAGE_BYTES, Math.min(wanted, lockable)), (int) Math.max(2, registrations));
+  }
+}

@@ -1,0 +1,147 @@
+package io.regionfs.daemon.state;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.posix.Processes;
+import java.io.IOException;
+import java.io.Reader;
+import java.io.Writer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Properties;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The nodes that this user runs on this host. Each has a small properties file in a directory that
+ * only the user can enter. The commands {@code umount}, {@code status} and {@code region} find the
+ * process of a mount there. The file of a killed node stays. Readers recognise it by the pid and
+ * start time.
+ */
+public final class RunningMounts {
+  private final Path directory;
+
+  public RunningMounts(Path directory) {
+    this.directory = directory;
+  }
+
+  /**
+   * A running node.
+   *
+   * @param start the start time of the process, see {@link Processes#startOf}
+   * @param memoryDirectory the directory of the memory that it lends
+   * @param ownsCluster whether the node runs its own metadata service, so that its files cannot be
+   *     reached while it does not run
+   * @param lentBytes the most that it lends; 0: not known, because an older version wrote the file
+   */
+  public record Entry(
+      long pid,
+      long start,
+      Path mountPoint,
+      Path stateDirectory,
+      Path memoryDirectory,
+      Path controlSocket,
+      boolean ownsCluster,
+      long lentBytes) {
+    public boolean isRunning() {
+      return Processes.isRunning(pid, start);
+    }
+  }
+
+  /**
+   * The path of the socket for commands to the node of this mount point. It is short enough for a
+   * Unix socket.
+   */
+  public Path controlSocket(Path mountPoint) {
+    return directory.resolve(Integer.toHexString(mountPoint.hashCode()) + ".sock");
+  }
+
+  private Path file(Path mountPoint) {
+    return directory.resolve(Directories.nameOf(mountPoint) + ".properties");
+  }
+
+  public void add(Entry entry) throws IOException {
+    Properties properties = new Properties();
+    properties.setProperty("pid", Long.toString(entry.pid()));
+    properties.setProperty("start", Long.toString(entry.start()));
+    properties.setProperty("mountPoint", entry.mountPoint().toString());
+    properties.setProperty("stateDirectory", entry.stateDirectory().toString());
+    properties.setProperty("memoryDirectory", entry.memoryDirectory().toString());
+    properties.setProperty("controlSocket", entry.controlSocket().toString());
+    properties.setProperty("ownsCluster", Boolean.toString(entry.ownsCluster()));
+    properties.setProperty("lentBytes", Long.toString(entry.lentBytes()));
+    Path file = file(entry.mountPoint());
+    Path unfinished = directory.resolve(file.getFileName() + "." + entry.pid());
+    try (Writer writer = Files.newBufferedWriter(unfinished)) {
+      properties.store(writer, null);
+    }
+    Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  /** Deletes the file of a node, unless another node has replaced it. */
+  public void remove(Entry entry) throws IOException {
+    Path file = file(entry.mountPoint());
+    Entry found = Files.exists(file) ? read(file) : null;
+    if (found != null && found.pid() == entry.pid() && found.start() == entry.start()) {
+      if (entry.controlSocket().startsWith(directory)) {
+        Files.deleteIfExists(entry.controlSocket());
+      }
+      Files.deleteIfExists(file);
+    }
+  }
+
+  /** All nodes, including killed ones, in the order of their mount points. */
+  public List<Entry> all() {
+    List<Entry> entries = new ArrayList<>();
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*.properties")) {
+      for (Path file : files) {
+        Entry entry = read(file);
+        if (entry != null) {
+          entries.add(entry);
+        }
+      }
+    } catch (NoSuchFileException e) {
+      return List.of();
+    } catch (IOException e) {
+      throw new CommandException("cannot read " + directory + ": " + Directories.reason(e), e);
+    }
+    entries.sort(Comparator.comparing(Entry::mountPoint));
+    return entries;
+  }
+
+  public Optional<Entry> at(Path mountPoint) {
+    return all().stream().filter(entry -> entry.mountPoint().equals(mountPoint)).findFirst();
+  }
+
+  /** The node in whose mount this path lies. */
+  public Optional<Entry> above(Path path) {
+    return all().stream()
+        .filter(entry -> entry.isRunning() && path.startsWith(entry.mountPoint()))
+        .max(Comparator.comparingInt(entry -> entry.mountPoint().getNameCount()));
+  }
+
+  /** Null if the file is gone or was not written by RegionFS. */
+  private static @Nullable Entry read(Path file) throws IOException {
+    Properties properties = new Properties();
+    try (Reader reader = Files.newBufferedReader(file)) {
+      properties.load(reader);
+      return new Entry(
+          Long.parseLong(properties.getProperty("pid", "")),
+          Long.parseLong(properties.getProperty("start", "")),
+          Path.of(properties.getProperty("mountPoint", "")),
+          Path.of(properties.getProperty("stateDirectory", "")),
+          Path.of(properties.getProperty("memoryDirectory", "")),
+          Path.of(properties.getProperty("controlSocket", "")),
+          Boolean.parseBoolean(properties.getProperty("ownsCluster")),
+          Long.parseLong(properties.getProperty("lentBytes", "0")));
+    } catch (NoSuchFileException | CharacterCodingException | IllegalArgumentException e) {
+      return null;
+    }
+  }
+}

@@ -1,0 +1,132 @@
+package io.regionfs.monitor;
+
+import io.regionfs.meta.FileLayouts;
+import io.regionfs.model.FileHealth;
+import io.regionfs.model.FileHealth.Bytes;
+import io.regionfs.model.NodeId;
+import io.regionfs.monitor.activity.ClusterActivity;
+import io.regionfs.proto.Activity;
+import io.regionfs.proto.FileGroup;
+import io.regionfs.proto.FileGroups;
+import io.regionfs.proto.FileLayout;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Counts files by their {@link FileHealth}. The metadata service says where the files should be,
+ * and each host says which of them it has lost.
+ *
+ * <p>Hosts report numbers, not names. If two hosts have lost files of the same layout, the smaller
+ * set is taken to be a part of the larger one. So a file may count as worse than it is, never as
+ * better.
+ */
+public final class HurtFiles {
+  /** The hosts that have answered, and how many files of each layout they have lost. */
+  private final Map<Integer, Map<FileLayout, Long>> lostAt = new HashMap<>();
+
+  private final Map<Share, Long> counts = new HashMap<>();
+  private final Map<Integer, Long> onlyAt = new HashMap<>();
+  private final List<Integer> absentWithDirectories;
+
+  /** The files of one health that are reported under one host. */
+  private record Share(FileHealth health, int host) {}
+
+  /** The hosts whose files {@code groups} has to include, besides those that have ended. */
+  static List<NodeId> suspects(List<ClusterActivity.Host> hosts) {
+    return hosts.stream()
+        .filter(host -> host.activity() == null || host.activity().getLostCount() > 0)
+        .map(host -> host.node().id())
+        .toList();
+  }
+
+  HurtFiles(List<ClusterActivity.Host> hosts, FileGroups groups) {
+    absentWithDirectories = groups.getAbsentWithDirectoriesList();
+    Map<Integer, Long> uncopied = new HashMap<>();
+    for (ClusterActivity.Host host : hosts) {
+      Activity activity = host.activity();
+      if (activity != null) {
+        Map<FileLayout, Long> lost = new HashMap<>();
+        activity.getLostList().forEach(group -> lost.put(group.getLayout(), group.getCount()));
+        lostAt.put(host.node().id().value(), lost);
+        uncopied.put(host.node().id().value(), activity.getUncopiedFiles());
+      }
+    }
+    groups.getGroupsList().forEach(this::add);
+    uncopied.forEach(
+        (home, files) -> counts.merge(new Share(FileHealth.DEGRADED, home), files, Math::max));
+  }
+
+  /** Splits a group into parts whose files are lost at the same hosts. */
+  private void add(FileGroup group) {
+    FileLayout layout = group.getLayout();
+    List<Integer> nodes = FileLayouts.nodes(layout);
+    for (long done = 0; done < group.getCount(); ) {
+      long end = group.getCount();
+      List<Bytes> bytes = new ArrayList<>();
+      for (int node : nodes) {
+        Map<FileLayout, Long> lost = lostAt.get(node);
+        if (lost == null) {
+          bytes.add(Bytes.AWAY);
+        } else if (done < lost.getOrDefault(layout, 0L)) {
+          bytes.add(Bytes.LOST);
+          end = Math.min(end, lost.getOrDefault(layout, 0L));
+        } else {
+          bytes.add(Bytes.PRESENT);
+        }
+      }
+      add(layout, nodes, bytes, end - done);
+      done = end;
+    }
+  }
+
+  private void add(FileLayout layout, List<Integer> nodes, List<Bytes> bytes, long files) {
+    boolean striped = layout.getStripeHostsCount() > 0;
+    FileHealth health = FileHealth.of(bytes, layout.getReplicas(), striped);
+    // A new file gets its copies within milliseconds. If it does not, its home says so.
+    boolean justCreated = layout.getUnreported() && layout.getCopiesCount() == 0;
+    if (health != FileHealth.DEGRADED || !justCreated) {
+      Bytes decisive =
+          switch (health) {
+            case WELL, DEGRADED -> Bytes.PRESENT;
+            case AWAY -> Bytes.AWAY;
+            case LOST -> Bytes.LOST;
+          };
+      counts.merge(new Share(health, nodes.get(bytes.indexOf(decisive))), files, Long::sum);
+    }
+    for (int i = 0; i < nodes.size() && health.isReadable(); i++) {
+      List<Bytes> without = new ArrayList<>(bytes);
+      without.set(i, Bytes.AWAY);
+      if (!FileHealth.of(without, layout.getReplicas(), striped).isReadable()) {
+        onlyAt.merge(nodes.get(i), files, Long::sum);
+      }
+    }
+  }
+
+  /** The files that wait for a host, that it has lost, or that it has to make copies of. */
+  long at(NodeId host, FileHealth health) {
+    return counts.getOrDefault(new Share(health, host.value()), 0L);
+  }
+
+  /** Not for {@link FileHealth#WELL}, of which the service counts only some. */
+  long total(FileHealth health) {
+    return counts.entrySet().stream()
+        .filter(share -> share.getKey().health == health)
+        .mapToLong(Map.Entry::getValue)
+        .sum();
+  }
+
+  /**
+   * The files that can be read now, and not without this host. The service must have been asked for
+   * the host's files.
+   */
+  public long onlyAt(NodeId host) {
+    return onlyAt.getOrDefault(host.value(), 0L);
+  }
+
+  /** Whether a host has ended while directories were delegated to it. */
+  boolean holdsDirectories(NodeId host) {
+    return absentWithDirectories.contains(host.value());
+  }
+}

@@ -1,0 +1,75 @@
+package io.regionfs.monitor;
+
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.FileGroups;
+import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The nodes of the cluster as the metadata service listed them last. Safe for use by many threads.
+ */
+public final class KnownPeers {
+  private static final Duration FRESH = Duration.ofSeconds(2);
+
+  private final MetadataClient impatient;
+  private final RenewedValue<Listing> listing;
+  private volatile List<ClusterNode> last = List.of();
+
+  private record Listing(List<ClusterNode> nodes, boolean reachable) {}
+
+  /**
+   * @param impatient a client that fails soon instead of waiting until the service answers
+   */
+  public KnownPeers(MetadataClient impatient) {
+    this.impatient = impatient;
+    this.listing =
+        new RenewedValue<>(
+            this::ask, FRESH, System::nanoTime, task -> DaemonThreads.start(task, "peers"));
+  }
+
+  private Listing ask() {
+    try {
+      last = impatient.nodes().stream().filter(node -> !node.program()).toList();
+      return new Listing(last, true);
+    } catch (FsException e) {
+      return new Listing(last, false);
+    }
+  }
+
+  /** The last known ones if the service is silent. */
+  List<ClusterNode> nodes() {
+    return listing.get().nodes;
+  }
+
+  /** As {@link #nodes}, but asks the service now. */
+  public List<ClusterNode> freshNodes() {
+    return ask().nodes;
+  }
+
+  /** As {@link #nodes}, but never waits. */
+  List<ClusterNode> lastNodes() {
+    return last;
+  }
+
+  /** As {@link MetadataClient#fileCounts}; null if the service does not answer this. */
+  @Nullable FileGroups fileCounts(List<NodeId> nodes) {
+    try {
+      return impatient.fileCounts(nodes);
+    } catch (FsException e) {
+      return null;
+    }
+  }
+
+  boolean isServiceReachable() {
+    return listing.get().reachable;
+  }
+
+  long count(boolean alive) {
+    return nodes().stream().filter(node -> node.alive() == alive).count();
+  }
+}

@@ -1,0 +1,188 @@
+package io.regionfs.monitor.activity;
+
+import com.google.protobuf.ByteString;
+import io.regionfs.data.ByteCounts;
+import io.regionfs.data.RemoteTraffic;
+import io.regionfs.fuse.FuseMount;
+import io.regionfs.fuse.activity.BusyFiles;
+import io.regionfs.fuse.activity.MountActivity;
+import io.regionfs.fuse.activity.RecentNames;
+import io.regionfs.fuse.protocol.Opcode;
+import io.regionfs.model.Errno;
+import io.regionfs.model.InodeId;
+import io.regionfs.proto.Activity;
+import io.regionfs.proto.ActivityQuery;
+import io.regionfs.proto.FileMemory;
+import io.regionfs.proto.FileUse;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.Refusal;
+import io.regionfs.rpc.RpcHandler;
+import io.regionfs.rpc.RpcResponder;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentStatus;
+import io.regionfs.threads.DaemonThreads;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Knows what this node does, and tells others. One thread counts and answers. */
+public final class NodeActivity implements RpcHandler, AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(NodeActivity.class);
+  private static final int MOST_FILES = 100;
+  private static final int PERIOD_SECONDS = 5;
+  private static final long CLOSE_SECONDS = 10;
+
+  private final FuseMount mount;
+  private final MountActivity activity;
+  private final LentMemory lent;
+  private final List<ByteCounts> ways;
+  private final Supplier<String> trouble;
+  private final ActivityLog log;
+  private final ScheduledExecutorService thread =
+      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("activity"));
+
+  /** Only the thread uses these two. */
+  private int second;
+
+  private List<FileMemory> largest = List.of();
+  private long largestAt = System.nanoTime() - TimeUnit.SECONDS.toNanos(2 * PERIOD_SECONDS);
+
+  /**
+   * The caller closes the parameters, after this object.
+   *
+   * @param trouble what is wrong with the node, for display; empty: nothing
+   */
+  public NodeActivity(
+      FuseMount mount, LentMemory lent, RemoteTraffic remote, Supplier<String> trouble) {
+    this.mount = mount;
+    this.activity = mount.activity();
+    this.lent = lent;
+    this.ways = List.of(lent.traffic(), remote.oneSided(), remote.calls());
+    this.trouble = trouble;
+    this.log = new ActivityLog(counters());
+    Future<?> unused = thread.scheduleAtFixedRate(this::count, 1, 1, TimeUnit.SECONDS);
+  }
+
+  private ActivityLog.Counters counters() {
+    return new ActivityLog.Counters(
+        System.nanoTime(),
+        activity.requests().of(Opcode.READ),
+        activity.requests().of(Opcode.WRITE),
+        activity.requests().others(Opcode.READ, Opcode.WRITE),
+        ways.stream().mapToLong(ByteCounts::readBytes).sum(),
+        ways.stream().mapToLong(ByteCounts::writtenBytes).sum(),
+        lent.status().allocatedBytes());
+  }
+
+  private void count() {
+    try {
+      log.add(counters());
+      second++;
+      if (second % PERIOD_SECONDS == 0) {
+        activity.files().nextPeriod();
+        busiest(MOST_FILES / 10); // so that their names are kept
+      }
+    } catch (RuntimeException e) {
+      LOG.error("Could not count what this node does", e); // an exception would end the timer
+    }
+  }
+
+  @Override
+  public void handle(Request request, RpcResponder responder) {
+    try {
+      thread.execute(() -> responder.reply(reply(request.getActivity())));
+    } catch (RejectedExecutionException e) {
+      responder.reply(Refusal.of(Errno.EAGAIN, "the node is ending"));
+    }
+  }
+
+  private Reply reply(ActivityQuery query) {
+    try {
+      return Reply.newBuilder().setActivity(answer(query)).build();
+    } catch (RuntimeException e) {
+      LOG.error("Could not tell what this node does", e);
+      return Refusal.of(Errno.EIO, "the node failed; its log says why");
+    }
+  }
+
+  private Activity answer(ActivityQuery query) {
+    LentStatus memory = lent.status();
+    int files = Math.min(MOST_FILES, query.getMostFiles());
+    return Activity.newBuilder()
+        .setNow(log.latest(query.getSeconds()))
+        .setLentBytes(memory.budgetBytes())
+        .setUsedBytes(memory.allocatedBytes())
+        .setPinnedBytes(memory.pinnedBytes())
+        .setFiles(memory.regions())
+        .setPassthroughFiles(mount.passedFiles())
+        .setPageCacheHits(mount.pageCache().hits())
+        .setPageCacheMisses(mount.pageCache().misses())
+        .setPageCacheRecalls(mount.pageCache().recalls())
+        .setTrouble(trouble.get())
+        .addAllLost(lent.keeper().inventory().lost())
+        .setUncopiedFiles(lent.keeper().uncopiedRegionCount())
+        .addAllBusiest(busiest(files))
+        .addAllLargest(files == 0 ? List.of() : largest(files))
+        .addAllHistory(log.history(query.getHistorySeconds(), System.nanoTime()))
+        .build();
+  }
+
+  private List<FileUse> busiest(int most) {
+    return activity.files().busiest(most).stream().map(this::use).toList();
+  }
+
+  private FileUse use(BusyFiles.Use file) {
+    return FileUse.newBuilder()
+        .setInode(file.inode())
+        .setPath(path(file.inode()))
+        .setReads((float) file.reads())
+        .setWrites((float) file.writes())
+        .setReadBytes((float) file.readBytes())
+        .setWrittenBytes((float) file.writtenBytes())
+        .build();
+  }
+
+  private ByteString path(long inode) {
+    RecentNames names = activity.names();
+    byte[] path = names.path(inode);
+    return path == null ? ByteString.EMPTY : ByteString.copyFrom(path);
+  }
+
+  /** Looks through all files at most every few seconds. */
+  private List<FileMemory> largest(int most) {
+    if (System.nanoTime() - largestAt > TimeUnit.SECONDS.toNanos(PERIOD_SECONDS)) {
+      largest = lent.largest(MOST_FILES).stream().map(this::memory).toList();
+      largestAt = System.nanoTime();
+    }
+    return largest.subList(0, Math.min(most, largest.size()));
+  }
+
+  private FileMemory memory(Map.Entry<InodeId, Long> file) {
+    long inode = file.getKey().value();
+    return FileMemory.newBuilder()
+        .setInode(inode)
+        .setPath(path(inode))
+        .setBytes(file.getValue())
+        .build();
+  }
+
+  @Override
+  public void close() {
+    thread.shutdownNow();
+    try {
+      if (!thread.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS)) {
+        LOG.warn("The thread that counts what this node does has not ended");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

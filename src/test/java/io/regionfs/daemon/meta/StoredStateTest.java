@@ -1,0 +1,223 @@
+package io.regionfs.daemon.meta;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.regionfs.StoredState;
+import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.meta.Messages;
+import io.regionfs.metaserver.raft.RaftLog;
+import io.regionfs.metaserver.state.Namespace;
+import io.regionfs.metaserver.state.Replica;
+import io.regionfs.proto.Attributes;
+import io.regionfs.proto.Command;
+import io.regionfs.proto.Create;
+import io.regionfs.proto.DirectoryEntry;
+import io.regionfs.proto.FileLock;
+import io.regionfs.proto.FileType;
+import io.regionfs.proto.ListQuery;
+import io.regionfs.proto.LockKind;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Query;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.XattrQuery;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Today's metadata service on what that of the first release has written. */
+class StoredStateTest {
+  /** Of all names, attributes, opens, locks, members and answers, as the first release had them. */
+  private static final long FINGERPRINT_OF_LOG = 0x3138209cc0a93bf2L;
+
+  private static final long FINGERPRINT_OF_SNAPSHOT = 0x2e18316811ea3a4L;
+
+  private static final long EXPORTED = 35;
+  private static final long UNLINKED = 36;
+  private static final long LOCKED = 37;
+
+  @TempDir private Path directory = Path.of("");
+
+  @BeforeEach
+  void unpack() throws IOException, InterruptedException {
+    StoredState.unpack(directory);
+  }
+
+  /** Opens a replica's directory, and looks at its state when it leads. */
+  private void open(String name, Consumer<Namespace> look) throws Exception {
+    open(name, log -> {}, look);
+  }
+
+  /**
+   * @param use what is done before the look
+   */
+  private void open(String name, LogUser use, Consumer<Namespace> look) throws Exception {
+    Path state = directory.resolve(name);
+    ReplicaIdentity identity = ReplicaIdentity.in(state, 1, "127.0.0.1:7931");
+    Replica replica = new Replica();
+    try (RaftLog log = RaftLog.open(MetadataReplica.alone(state, identity), replica)) {
+      while (!log.leadership().leads()) {
+        Thread.sleep(5);
+      }
+      use.use(log);
+      replica.read(
+          namespace -> {
+            look.accept(namespace);
+            return true;
+          });
+    }
+  }
+
+  @Test
+  void theLogGivesWhatItGave() throws Exception {
+    String tree = expected("log");
+    open("log", state -> check(state, FINGERPRINT_OF_LOG, tree));
+  }
+
+  @Test
+  void theSnapshotAndWhatFollowsGiveWhatTheyGave() throws Exception {
+    String tree = expected("snapshot");
+    open("snapshot", state -> check(state, FINGERPRINT_OF_SNAPSHOT, tree));
+  }
+
+  private interface LogUser {
+    void use(RaftLog log) throws Exception;
+  }
+
+  /** What the first release had no types for is made beside its files, and found in a snapshot. */
+  @Test
+  void filesOfLaterTypesAreAddedToIt() throws Exception {
+    String tree = expected("log");
+    int device = 0x12345678;
+    open(
+        "log",
+        log -> {
+          make(log, 1_001, FileType.FILE_TYPE_FIFO, 0);
+          make(log, 1_002, FileType.FILE_TYPE_SOCKET, 0);
+          make(log, 1_003, FileType.FILE_TYPE_BLOCK_DEVICE, device);
+          log.snapshot().get(60, TimeUnit.SECONDS);
+        },
+        state -> assertThat(tree(state)).startsWith(tree));
+    open(
+        "log",
+        state -> {
+          assertThat(tree(state))
+              .startsWith(tree)
+              .contains("/1001: 1001 FIFO 600", "/1002: 1002 SOCKET 600")
+              .contains("/1003: 1003 BLOCK_DEVICE 600");
+          Reply made = state.query(Query.newBuilder().setAttributesOf(1_003).build());
+          assertThat(made.getAttributes().getDevice()).isEqualTo(device);
+        });
+  }
+
+  private static void make(RaftLog log, long inode, FileType type, int device) throws Exception {
+    Create create =
+        Create.newBuilder()
+            .setParent(1)
+            .setName(ByteString.copyFromUtf8(Long.toString(inode)))
+            .setType(type)
+            .setMode(0600)
+            .setDevice(device)
+            .build();
+    Command command =
+        Command.newBuilder()
+            .setNewInode(inode)
+            .setOperation(Operation.newBuilder().setCreate(create))
+            .build();
+    Reply made = log.propose(command, log.leadership().term()).get(60, TimeUnit.SECONDS);
+    assertThat(made.getErrno()).as(made.getDetail()).isZero();
+  }
+
+  private static void check(Namespace state, long fingerprint, String tree) {
+    assertThat(tree(state)).isEqualTo(tree);
+    assertThat(state.fingerprint()).isEqualTo(fingerprint);
+    Reply unlinked = state.query(Query.newBuilder().setAttributesOf(UNLINKED).build());
+    assertThat(unlinked.getErrno()).isZero();
+    assertThat(unlinked.getAttributes().getLinks()).isZero();
+    assertThat(state.query(lock(25)).getLock().getConflicting().getFirst()).isEqualTo(20);
+    Reply exported = state.query(Query.newBuilder().setExportOf(EXPORTED).build());
+    assertThat(exported.getExports().getExportsList()).hasSize(1);
+  }
+
+  /** Whether another node could lock this byte alone. */
+  private static Query lock(long at) {
+    FileLock.Builder lock = FileLock.newBuilder().setInode(LOCKED).setNode(2).setOwner(1);
+    lock.setKind(LockKind.LOCK_KIND_EXCLUSIVE).setFirst(at).setLast(at);
+    return Query.newBuilder().setConflictingLock(lock).build();
+  }
+
+  private static String expected(String name) throws IOException {
+    var resource = StoredStateTest.class.getResource("/format-1/" + name + ".txt");
+    return Files.readString(Path.of(Objects.requireNonNull(resource).getPath()));
+  }
+
+  /** One line for each name: path, attributes, extended attributes. */
+  private static String tree(Namespace state) {
+    StringBuilder text = new StringBuilder();
+    add(state, 1, "", text);
+    return text.toString();
+  }
+
+  private static void add(Namespace state, long directory, String path, StringBuilder text) {
+    ListQuery list = ListQuery.newBuilder().setDirectory(directory).setAttributes(true).build();
+    Reply page = state.query(Query.newBuilder().setList(list).build());
+    assertThat(page.getPage().getLast()).isTrue();
+    for (DirectoryEntry entry : page.getPage().getEntriesList()) {
+      String name = path + "/" + entry.getName().toString(StandardCharsets.UTF_8);
+      text.append(name).append(line(entry.getAttributes())).append(target(state, entry));
+      state
+          .query(Query.newBuilder().setXattrNamesOf(entry.getInode()).build())
+          .getNames()
+          .getNamesList()
+          .forEach(
+              xattr -> {
+                XattrQuery query =
+                    XattrQuery.newBuilder().setInode(entry.getInode()).setName(xattr).build();
+                Reply value = state.query(Query.newBuilder().setXattr(query).build());
+                text.append(' ').append(xattr.toString(StandardCharsets.UTF_8)).append('=');
+                text.append(value.getValue().size()).append('#').append(hash(value));
+              });
+      text.append('\n');
+      if (entry.getType() == FileType.FILE_TYPE_DIRECTORY) {
+        add(state, entry.getInode(), name, text);
+      }
+    }
+  }
+
+  private static String hash(Reply value) {
+    return Integer.toHexString(Arrays.hashCode(value.getValue().toByteArray()));
+  }
+
+  private static String line(Attributes one) {
+    return ": %d %s %o %d:%d links %d size %d memory %d modified %d%s"
+        .formatted(
+            one.getInode(),
+            one.getType().name().substring("FILE_TYPE_".length()),
+            one.getMode(),
+            one.getUid(),
+            one.getGid(),
+            one.getLinks(),
+            one.getSize(),
+            one.getAllocatedBytes(),
+            Messages.nanos(one.getMtime()),
+            one.getAtHome() ? " at home" : "");
+  }
+
+  private static String target(Namespace state, DirectoryEntry entry) {
+    return entry.getType() == FileType.FILE_TYPE_SYMLINK
+        ? " -> "
+            + state
+                .query(Query.newBuilder().setLinkTargetOf(entry.getInode()).build())
+                .getValue()
+                .toString(StandardCharsets.UTF_8)
+        : "";
+  }
+}

@@ -1,0 +1,102 @@
+package io.regionfs.monitor;
+
+import io.regionfs.admin.Json;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** Two hosts, of which one is down, and a file whose name tries to be a part of the page. */
+final class CannedData implements WebPage.Source {
+  static final String FILE = "/a \"b\" 'c'\n<img src=x onerror=document.title='broken'>";
+
+  private static Map<String, Object> requests(double rate) {
+    return Map.of("rate", rate, "meanMicros", 120, "mostMicros", 512);
+  }
+
+  @Override
+  public String now() {
+    Map<String, Object> host =
+        Map.ofEntries(
+            Map.entry("name", "host-1"),
+            Map.entry("state", "up"),
+            Map.entry("lentBytes", 1 << 30),
+            Map.entry("usedBytes", 1 << 29),
+            Map.entry("files", 2),
+            Map.entry("passthroughFiles", 1),
+            Map.entry("reads", requests(1234)),
+            Map.entry("writes", requests(0)),
+            Map.entry("others", requests(5)),
+            Map.entry("readBytes", 5 << 20),
+            Map.entry("writtenBytes", 0),
+            Map.entry("largest", List.of(Map.of("inode", 5, "path", FILE, "bytes", 1 << 28))));
+    Map<String, Object> down = Map.of("name", "host-2", "state", "down", "address", "10.0.0.2:1");
+    Map<String, Object> file =
+        Map.of(
+            "host",
+            "host-1",
+            "inode",
+            5,
+            "path",
+            FILE,
+            "reads",
+            1234.0,
+            "writes",
+            0.0,
+            "readBytes",
+            5 << 20,
+            "writtenBytes",
+            0);
+    Map<String, Object> replica =
+        Map.of("id", 1, "address", "10.0.0.1:7470", "reachable", true, "leads", true);
+    return Json.write(
+        Map.of(
+            "time", 1_800_000_000_000L,
+            "hosts", List.of(host, down),
+            "files", List.of(file),
+            "metadata",
+                Map.of(
+                    "reachable",
+                    true,
+                    "inodes",
+                    7,
+                    "locks",
+                    0,
+                    "term",
+                    3,
+                    "replicas",
+                    List.of(replica)),
+            "trouble",
+                List.of(Map.of("host", "host-2", "text", "is <b>down</b>", "cure", "mount"))));
+  }
+
+  @Override
+  public String history() {
+    List<Long> times = new ArrayList<>();
+    List<Integer> values = new ArrayList<>();
+    for (int i = 0; i < 60; i++) {
+      times.add(1_800_000_000L + 10L * i);
+      values.add(i);
+    }
+    Map<String, Object> host =
+        Map.of(
+            "time",
+            times,
+            "reads",
+            values,
+            "writes",
+            values,
+            "others",
+            values,
+            "readBytes",
+            values,
+            "writtenBytes",
+            values,
+            "readMicros",
+            values,
+            "writeMicros",
+            values,
+            "usedBytes",
+            values);
+    return Json.write(Map.of("host-1", host));
+  }
+}

@@ -1,0 +1,139 @@
+package io.regionfs.monitor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.model.FileHealth;
+import io.regionfs.model.NodeId;
+import io.regionfs.monitor.activity.ClusterActivity.Host;
+import io.regionfs.proto.Activity;
+import io.regionfs.proto.FileGroup;
+import io.regionfs.proto.FileGroups;
+import io.regionfs.proto.FileLayout;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+class TroublesTest {
+  private static final Activity WELL =
+      Activity.newBuilder().setLentBytes(100).setUsedBytes(10).setFiles(3).build();
+  private static final Map<String, @Nullable Object> SERVICE = Map.of("reachable", true);
+  private static final FileLayout AT_A = FileLayout.newBuilder().setHome(1).build();
+  private static final FileLayout AT_A_AND_B = AT_A.toBuilder().setReplicas(2).addCopies(2).build();
+
+  private static Host host(String name, boolean alive, @Nullable Activity now) {
+    InetSocketAddress address = InetSocketAddress.createUnresolved(name, 1);
+    NodeId id = new NodeId(name.equals("a") ? 1 : 2);
+    ClusterNode node =
+        new ClusterNode(id, name, address, address, alive, 0, 0, 0, "", false, false, "");
+    return new Host(node, now, alive && now == null ? "does not answer" : "");
+  }
+
+  private static Host up(String name, FileGroup... lost) {
+    return host(name, true, WELL.toBuilder().addAllLost(List.of(lost)).build());
+  }
+
+  private static Host down(String name) {
+    return host(name, false, null);
+  }
+
+  private static FileGroup files(long count, FileLayout layout) {
+    return FileGroup.newBuilder().setLayout(layout).setCount(count).build();
+  }
+
+  private static HurtFiles hurt(List<Host> hosts, FileGroup... groups) {
+    return new HurtFiles(hosts, FileGroups.newBuilder().addAllGroups(List.of(groups)).build());
+  }
+
+  private static List<String> of(List<Host> hosts, FileGroup... groups) {
+    return texts(hosts, hurt(hosts, groups), SERVICE);
+  }
+
+  private static List<String> texts(
+      List<Host> hosts, @Nullable HurtFiles files, Map<String, @Nullable Object> service) {
+    List<Troubles.Trouble> found = new Troubles("10.0.0.1:7470").of(hosts, files, service);
+    assertThat(found).allSatisfy(one -> assertThat(one.cure()).isNotEmpty());
+    return found.stream().map(one -> one.host() + ": " + one.text()).toList();
+  }
+
+  @Test
+  void hostsThatAreWellOrHaveLeftWithoutFilesAreNoTrouble() {
+    assertThat(of(List.of(up("a"), down("b")), files(3, AT_A))).isEmpty();
+  }
+
+  @Test
+  void aHostThatIsDownIsMissedOnlyForFilesWithoutACopy() {
+    assertThat(of(List.of(down("a"), up("b")), files(3, AT_A), files(5, AT_A_AND_B)))
+        .containsExactly(
+            "a: is down: 3 files cannot be read",
+            "b: has 5 files with fewer copies than asked for");
+    assertThat(of(List.of(down("a"), down("b")), files(3, AT_A), files(5, AT_A_AND_B)))
+        .containsExactly("a: is down: 8 files cannot be read");
+  }
+
+  @Test
+  void aHostIsMissedForItsStripesAndDirectories() {
+    FileLayout striped = AT_A.toBuilder().addStripeHosts(1).addStripeHosts(2).build();
+    List<Host> hosts = List.of(up("a"), down("b"));
+    assertThat(of(hosts, files(1, striped))).containsExactly("b: is down: 1 file cannot be read");
+    FileGroups held = FileGroups.newBuilder().addAbsentWithDirectories(2).build();
+    assertThat(texts(hosts, new HurtFiles(hosts, held), SERVICE))
+        .containsExactly("b: is down: the directories that it was changing cannot be used");
+  }
+
+  @Test
+  void lostCopiesCountAlthoughTheServiceStillListsThem() {
+    List<Host> hosts = List.of(up("a"), up("b", files(4, AT_A_AND_B)));
+    assertThat(HurtFiles.suspects(hosts)).containsExactly(new NodeId(2));
+    assertThat(of(hosts, files(10, AT_A_AND_B)))
+        .containsExactly("a: has 4 files with fewer copies than asked for");
+    assertThat(hurt(hosts, files(10, AT_A_AND_B)).onlyAt(new NodeId(1))).isEqualTo(4);
+    assertThat(hurt(hosts, files(10, AT_A_AND_B)).onlyAt(new NodeId(2))).isZero();
+  }
+
+  @Test
+  void aFileIsLostOnlyIfAllItsHostsHaveLostIt() {
+    Host a = up("a", files(2, AT_A), files(7, AT_A_AND_B));
+    List<Host> hosts = List.of(a, up("b", files(4, AT_A_AND_B)));
+    HurtFiles files = hurt(hosts, files(3, AT_A), files(10, AT_A_AND_B));
+    assertThat(texts(hosts, files, SERVICE))
+        .containsExactly(
+            "a: has lost the bytes of 6 files", "b: has 3 files with fewer copies than asked for");
+    assertThat(files.onlyAt(new NodeId(2))).as("copies without a home").isEqualTo(3);
+
+    HurtFiles waiting = hurt(List.of(a, down("b")), files(10, AT_A_AND_B));
+    assertThat(waiting.total(FileHealth.LOST)).isZero();
+    assertThat(waiting.total(FileHealth.AWAY)).isEqualTo(7);
+    assertThat(waiting.total(FileHealth.DEGRADED)).isEqualTo(3);
+  }
+
+  @Test
+  void aNewFileLacksCopiesOnlyIfItsHomeCouldNotMakeThem() {
+    FileGroup created = files(1, AT_A.toBuilder().setReplicas(2).setUnreported(true).build());
+    assertThat(of(List.of(up("a")), created)).isEmpty();
+    Host failed = host("a", true, WELL.toBuilder().setUncopiedFiles(1).build());
+    assertThat(of(List.of(failed), created))
+        .containsExactly("a: has 1 file with fewer copies than asked for");
+  }
+
+  @Test
+  void silenceFullMemoryAndTroubleOfTheNodeAreNamed() {
+    assertThat(of(List.of(host("a", true, null)))).containsExactly("a: does not answer");
+    Activity bad = WELL.toBuilder().setUsedBytes(96).setTrouble("port down").build();
+    assertThat(of(List.of(host("a", true, bad))))
+        .containsExactly("a: port down", "a: has used 96 B of 100 B that it lends");
+  }
+
+  @Test
+  void theMetadataServiceIsNamed() {
+    assertThat(texts(List.of(), null, Map.of("reachable", false)))
+        .singleElement()
+        .asString()
+        .contains("metadata service does not answer");
+    assertThat(texts(List.of(), null, Map.of("reachable", true, "trouble", "replica 2 x")))
+        .containsExactly(": metadata service: replica 2 x");
+    assertThat(texts(List.of(), null, SERVICE)).singleElement().asString().contains("does not say");
+  }
+}
