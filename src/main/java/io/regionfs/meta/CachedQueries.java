@@ -34,6 +34,9 @@ final class CachedQueries {
   private final NodeCache cache;
   private final Function<Query.Builder, Reply> service;
   private final Predicate<InodeId> isDelegated;
+  private final ListingsAhead ahead =
+      new ListingsAhead(
+          this::isLeasedAndUnlisted, directory -> fetch(directory, 0), System::nanoTime);
 
   /**
    * @param service answers a question that is not cached; the reply may be a refusal
@@ -155,8 +158,19 @@ final class CachedQueries {
   }
 
   DirectoryPage list(InodeId directory, long afterCookie) {
+    if (afterCookie == 0) {
+      ahead.opening(directory);
+    }
     DirectoryPage known = cache.find(directory, cached -> cached.page(afterCookie));
-    return known != null ? known : fetch(directory, afterCookie);
+    DirectoryPage page = known != null ? known : fetch(directory, afterCookie);
+    ahead.listed(page);
+    return page;
+  }
+
+  /** A directory with a lease is not delegated, so listing it takes nothing from another node. */
+  private boolean isLeasedAndUnlisted(InodeId directory) {
+    CachedInode cached = cache.find(directory, Function.identity());
+    return cached != null && cached.page(0) == null;
   }
 
   /**

@@ -1,0 +1,157 @@
+package io.regionfs.meta;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.Metadata.DirectoryPage;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Lists the directories that a program will probably open next, while it walks through a tree. A
+ * program walks if it opens one subdirectory of a recent listing after the other. The listings go
+ * to the node's cache, under leases like any other. Thread-safe.
+ */
+final class ListingsAhead {
+  private static final Logger LOG = LoggerFactory.getLogger(ListingsAhead.class);
+
+  /** {@code ls a; ls a/b} is no walk yet. */
+  private static final int LEAST_STEPS = 2;
+
+  /** At most so many listings are in vain when a walk ends early. */
+  static final int MOST_UNUSED = 16;
+
+  private static final int MOST_WAITING = 256;
+  private static final Duration PAUSE = Duration.ofSeconds(1);
+
+  private final Predicate<InodeId> isWorthFetching;
+  private final Consumer<InodeId> fetch;
+  private final LongSupplier clock;
+
+  /** Subdirectories that nobody has listed yet, the deepest first. */
+  @GuardedBy("this")
+  private final Deque<InodeId> waiting = new ArrayDeque<>();
+
+  /** Directories that were listed ahead, and that no program has opened yet. */
+  @GuardedBy("this")
+  private final Set<InodeId> unused = new HashSet<>();
+
+  @GuardedBy("this")
+  private @Nullable InodeId fetching;
+
+  @GuardedBy("this")
+  private int steps;
+
+  @GuardedBy("this")
+  private long lastListing;
+
+  @GuardedBy("this")
+  private boolean running;
+
+  /**
+   * @param isWorthFetching whether a directory's listing is not cached but could be; must not wait
+   * @param fetch brings the first page of a directory into the cache
+   * @param clock as {@link System#nanoTime}
+   */
+  ListingsAhead(Predicate<InodeId> isWorthFetching, Consumer<InodeId> fetch, LongSupplier clock) {
+    this.clock = clock;
+    this.isWorthFetching = isWorthFetching;
+    this.fetch = fetch;
+  }
+
+  /** A program opens the directory. Waits if its listing is on the way. */
+  synchronized void opening(InodeId directory) {
+    if (clock.getAsLong() - lastListing > PAUSE.toNanos()) {
+      waiting.clear();
+      unused.clear();
+      steps = 0;
+    }
+    if (unused.remove(directory) || waiting.remove(directory)) {
+      steps = Math.min(LEAST_STEPS, steps + 1);
+    }
+    try {
+      while (directory.equals(fetching)) {
+        wait(); // as long as a query takes, which has a deadline
+      }
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while a directory was being listed", e);
+    }
+  }
+
+  /** A program has got this page. */
+  void listed(DirectoryPage page) {
+    List<InodeId> below =
+        page.entries().stream()
+            .filter(entry -> entry.type() == FileType.DIRECTORY)
+            .map(Metadata.Entry::inode)
+            .filter(isWorthFetching)
+            .limit(MOST_WAITING)
+            .toList();
+    synchronized (this) {
+      lastListing = clock.getAsLong();
+      for (int i = below.size() - 1; i >= 0; i--) {
+        waiting.addFirst(below.get(i));
+      }
+      while (waiting.size() > MOST_WAITING) {
+        waiting.removeLast();
+      }
+      if (hasWork()) {
+        if (!running) {
+          DaemonThreads.start(this::run, "regionfs-listing");
+          running = true;
+        }
+        notifyAll();
+      }
+    }
+  }
+
+  @GuardedBy("this")
+  private boolean hasWork() {
+    return steps == LEAST_STEPS && !waiting.isEmpty() && unused.size() < MOST_UNUSED;
+  }
+
+  private void run() {
+    for (InodeId next = next(); next != null; next = next()) {
+      try {
+        if (isWorthFetching.test(next)) {
+          fetch.accept(next);
+        }
+      } catch (RuntimeException e) {
+        LOG.debug("Directory {} was not listed ahead: {}", next, e.getMessage());
+      }
+    }
+  }
+
+  /** Null if there was no work for a while: the thread has to end. */
+  private synchronized @Nullable InodeId next() {
+    fetching = null;
+    notifyAll();
+    try {
+      long end = System.nanoTime() + PAUSE.toNanos();
+      while (!hasWork() && end - System.nanoTime() > 0) {
+        wait(PAUSE.toMillis());
+      }
+    } catch (InterruptedException e) {
+      waiting.clear();
+    }
+    running = hasWork();
+    if (running) {
+      fetching = waiting.removeFirst();
+      unused.add(fetching);
+    }
+    return fetching;
+  }
+}
