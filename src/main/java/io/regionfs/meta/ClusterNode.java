@@ -12,6 +12,7 @@ import java.net.InetSocketAddress;
  * @param readOnly whether it may not change anything, and lends no memory
  * @param program whether it is a program without a mount, which lends no memory
  * @param version of its program; empty if it is older than this field
+ * @param knowsLayouts false for a node of a release without {@link io.regionfs.model.Layout}
  */
 public record ClusterNode(
     NodeId id,
@@ -25,7 +26,39 @@ public record ClusterNode(
     String fabric,
     boolean readOnly,
     boolean program,
-    String version) {
+    String version,
+    boolean knowsLayouts) {
+
+  /** A node of this release. */
+  public ClusterNode(
+      NodeId id,
+      String name,
+      InetSocketAddress rpc,
+      InetSocketAddress data,
+      boolean alive,
+      long capacityBytes,
+      long usedBytes,
+      long regions,
+      String fabric,
+      boolean readOnly,
+      boolean program,
+      String version) {
+    this(
+        id,
+        name,
+        rpc,
+        data,
+        alive,
+        capacityBytes,
+        usedBytes,
+        regions,
+        fabric,
+        readOnly,
+        program,
+        version,
+        true);
+  }
+
   /**
    * Whether a file can have its home there, or a copy, and use this many bytes more than now. The
    * last sixteenth of the memory is for the files that are there already.

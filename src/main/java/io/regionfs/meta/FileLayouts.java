@@ -5,9 +5,8 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.FileLayout;
 import java.util.List;
-import java.util.stream.Stream;
 
-/** Reads a {@link FileLayout}. */
+/** Converts layouts from and to the census's {@link FileLayout} and the fields of old releases. */
 public final class FileLayouts {
   private FileLayouts() {}
 
@@ -28,10 +27,45 @@ public final class FileLayouts {
             .withPart(0, first);
   }
 
+  /** Whether a release without layouts can use the file: it has one part, or plain stripes. */
+  public static boolean isKnownToOldNodes(Layout layout) {
+    return !layout.hasSeveralParts()
+        || layout.parts().stream().allMatch(part -> part.start() == 0 && !part.hasBackups());
+  }
+
+  public static Layout layout(FileLayout message) {
+    // The fields of old releases do not have the length of a stripe, which does not matter here.
+    return message.hasLayout()
+        ? Messages.layout(message.getLayout())
+        : unversioned(
+            message.getHome(),
+            message.getCopiesList(),
+            1,
+            message.getStripeHostsList(),
+            message.getReplicas());
+  }
+
+  /**
+   * @param unreported whether the file was opened for writing, and no size above 0 was reported
+   */
+  public static FileLayout message(Layout layout, boolean unreported) {
+    FileLayout.Builder message =
+        FileLayout.newBuilder()
+            .setHome(layout.home().value())
+            .addAllCopies(Messages.numbers(layout.part(0).inSync()))
+            .setReplicas(layout.wanted() > 1 ? layout.wanted() : 0)
+            .setUnreported(unreported);
+    if (layout.hasSeveralParts()) {
+      message.addAllStripeHosts(Messages.numbers(layout.primaries()));
+    }
+    if (!isKnownToOldNodes(layout)) {
+      message.setLayout(Messages.layout(layout));
+    }
+    return message.build();
+  }
+
   /** The numbers of all nodes that should have bytes of the file, the home first. */
-  public static List<Integer> nodes(FileLayout layout) {
-    return layout.getStripeHostsCount() > 0
-        ? layout.getStripeHostsList()
-        : Stream.concat(Stream.of(layout.getHome()), layout.getCopiesList().stream()).toList();
+  public static List<Integer> nodes(FileLayout message) {
+    return Messages.numbers(layout(message).hosts());
   }
 }

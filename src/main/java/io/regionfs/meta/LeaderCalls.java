@@ -3,6 +3,7 @@ package io.regionfs.meta;
 import io.regionfs.meta.LeaderSearch.Target;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.StaleLayoutException;
 import io.regionfs.proto.OpenSession;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
@@ -325,6 +326,9 @@ final class LeaderCalls implements AutoCloseable {
 
   /** Throws FsException if the reply is a refusal. */
   static Reply checked(Reply reply) {
+    if (reply.hasCurrentLayout()) {
+      throw new StaleLayoutException(reply.getDetail(), Messages.layout(reply.getCurrentLayout()));
+    }
     if (reply.getErrno() != 0) {
       throw new FsException(Errno.of(reply.getErrno()), reply.getDetail());
     }

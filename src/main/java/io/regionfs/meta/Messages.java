@@ -308,7 +308,8 @@ public final class Messages {
         message.getFabric(),
         message.getReadOnly(),
         message.getProgram(),
-        message.getVersion());
+        message.getVersion(),
+        message.getKnowsLayouts());
   }
 
   /** As {@code IP:PORT}. */

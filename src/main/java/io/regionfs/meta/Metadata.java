@@ -5,6 +5,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Exporter;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
@@ -102,6 +103,27 @@ public interface Metadata extends AutoCloseable {
    * which the file's home was chosen.
    */
   Attributes create(NewInode inode);
+
+  /**
+   * Gives a file another layout, with the next version. An unchanged layout only gets the next
+   * version, so that changes that are still on their way fail. The change time stays. Refusals:
+   *
+   * <ul>
+   *   <li>{@link io.regionfs.model.StaleLayoutException}: the file's layout has another version;
+   *   <li>EPERM: only a part's primary changes its in-sync set, and only a backup in sync is
+   *       promoted, by the primary or by itself;
+   *   <li>EBUSY: the primary that a backup wants to replace is at work, or the file ends with a
+   *       process;
+   *   <li>ENXIO: a host is away; EOPNOTSUPP: a host needs an upgrade first;
+   *   <li>EINVAL: bytes could not be found. Only whole components at the end may be added or
+   *       dropped.
+   * </ul>
+   *
+   * @param next with the version that the file's layout is expected to have
+   * @param by the node that asks
+   * @param lost whether the primary that is replaced is alive, but has lost the bytes
+   */
+  Attributes changeLayout(InodeId file, Layout next, NodeId by, boolean lost);
 
   /** Adds a name to a file or symlink. EEXIST, EPERM for a directory, EMLINK. */
   Attributes link(InodeId inode, InodeId parent, Name name);

@@ -7,6 +7,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.Exporter;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
@@ -478,6 +479,11 @@ public final class MetadataClient implements Metadata {
   public void release(NodeId node) {
     Delegated all = Delegated.newBuilder().setNode(node.value()).setAllReturned(true).build();
     commands.send(Operation.newBuilder().setDelegated(all));
+  }
+
+  @Override
+  public Attributes changeLayout(InodeId file, Layout next, NodeId by, boolean lost) {
+    return attributes(commands.send(Operations.changeLayout(file, next, by, lost), file));
   }
 
   /**

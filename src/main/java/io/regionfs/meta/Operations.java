@@ -5,9 +5,11 @@ import io.regionfs.meta.Metadata.Closing;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Exporter;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.proto.ChangeLayout;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.CloseFiles;
 import io.regionfs.proto.Create;
@@ -53,10 +55,8 @@ final class Operations {
           .setParentHome(ByteString.copyFromUtf8(inode.parentHome()))
           .setParentStripe(ByteString.copyFromUtf8(inode.parentStripe()));
     }
-    if (inode.layout().isStriped()) {
-      create
-          .setStripeBytes(inode.layout().stripeBytes())
-          .addAllStripeHosts(Messages.numbers(inode.layout().primaries()));
+    if (inode.layout().hasSeveralParts() || inode.layout().part(0).hasBackups()) {
+      create.setLayout(Messages.layout(inode.layout()));
     }
     if (inode.name() == null) {
       create.setUnnamed(true).setLinkable(inode.linkable());
@@ -200,6 +200,16 @@ final class Operations {
     Dropped.Builder dropped = Dropped.newBuilder().setNode(node.value());
     inodes.forEach(inode -> dropped.addInodes(inode.value()));
     return Operation.newBuilder().setDropped(dropped);
+  }
+
+  static Operation.Builder changeLayout(InodeId file, Layout next, NodeId by, boolean lost) {
+    return Operation.newBuilder()
+        .setChangeLayout(
+            ChangeLayout.newBuilder()
+                .setInode(file.value())
+                .setLayout(Messages.layout(next))
+                .setNode(by.value())
+                .setLost(lost));
   }
 
   static Operation.Builder setCopies(InodeId file, NodeId home, List<NodeId> copies) {

@@ -61,7 +61,7 @@ final class Admission {
           !DeferredOpens.covers(operation)
               || DeferredOpens.closes(operation).stream().anyMatch(this::mayFree);
       case OPEN_SESSION, END_SESSIONS, ADD_NODE, EXPIRE_NODE, FORGET_NODE -> true;
-      case TAKE_HOME, SET_COPIES -> true;
+      case CHANGE_LAYOUT, TAKE_HOME, SET_COPIES -> true;
       default -> false;
     };
   }

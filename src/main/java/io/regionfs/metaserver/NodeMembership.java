@@ -294,6 +294,7 @@ final class NodeMembership {
               .setAlive(member.isLiving())
               .setReadOnly(identity.getReadOnly())
               .setProgram(identity.getProgram())
+              .setKnowsLayouts(identity.getKnowsLayouts())
               .setVersion(identity.getVersion()));
     }
     return members;

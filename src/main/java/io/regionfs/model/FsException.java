@@ -4,7 +4,7 @@ package io.regionfs.model;
  * The only exception for failures above {@code data} and {@code meta}: an error number and what
  * happened.
  */
-public final class FsException extends RuntimeException {
+public class FsException extends RuntimeException {
   private final Errno errno;
   private final String detail;
 

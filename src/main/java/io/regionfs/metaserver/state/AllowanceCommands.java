@@ -105,7 +105,7 @@ public final class AllowanceCommands {
   private boolean isAnyAhead(List<Quota> limiting) {
     return quotas.allowances().ahead().stream()
         .map(inodes::get)
-        .filter(inode -> nodes.isLiving(inode.home))
+        .filter(inode -> nodes.isLiving(inode.home()))
         .anyMatch(
             inode -> quotas.quotas(inode.quota, inode.uid).stream().anyMatch(limiting::contains));
   }
@@ -128,7 +128,7 @@ public final class AllowanceCommands {
 
   private void add(AllowanceList.Builder list, Inode inode, int home) {
     list.setLast(inode.id);
-    if (inode.home == home) {
+    if (inode.home() == home) {
       list.addInodes(inode.id).addBytes(quotas.allowances().of(inode));
     }
   }

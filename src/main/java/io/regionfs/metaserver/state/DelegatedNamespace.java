@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.meta.Revision;
+import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
@@ -43,7 +44,15 @@ public final class DelegatedNamespace {
   public DelegatedNamespace(int node) {
     inodes.noteRemoved(removed);
     this.node = node;
-    namespace.nodes().restore(SnapshotMember.newBuilder().setNode(node).setLiving(true).build());
+    AddNode.Builder identity = AddNode.newBuilder().setKnowsLayouts(true);
+    namespace
+        .nodes()
+        .restore(
+            SnapshotMember.newBuilder()
+                .setNode(node)
+                .setIdentity(identity)
+                .setLiving(true)
+                .build());
   }
 
   /** Adds a directory that has just been made, and so is empty. */
@@ -104,8 +113,8 @@ public final class DelegatedNamespace {
       case SET_ATTRIBUTES -> knows(operation.getSetAttributes().getInode());
       case SET_XATTR ->
           knows(operation.getSetXattr().getInode())
-              && !CopyCommands.isWanted(operation.getSetXattr().getName())
-              && !operation.getSetXattr().getName().equals(StripedFiles.WANTED);
+              && !operation.getSetXattr().getName().equals(PlacementXattrs.REPLICAS)
+              && !operation.getSetXattr().getName().equals(PlacementXattrs.STRIPE);
       case REMOVE_XATTR -> knows(operation.getRemoveXattr().getInode());
       case OPEN -> knows(operation.getOpen().getInode());
       case CLOSE -> knows(operation.getClose().getInode());
@@ -123,7 +132,9 @@ public final class DelegatedNamespace {
 
   /** Whether a new file is striped depends on other nodes, which only the service knows. */
   private boolean covers(Create create) {
-    return knows(create.getParent()) && !create.hasExporter() && create.getStripeHostsCount() == 0;
+    return knows(create.getParent())
+        && !create.hasExporter()
+        && create.getLayout().getPartsCount() <= 1;
   }
 
   /** The first name of a file may be given here, but no further ones. */
@@ -280,6 +291,7 @@ public final class DelegatedNamespace {
       Inode inode = inodes.find(id);
       if (inode != null) {
         inodes.table().remove(inode);
+        inodes.layouts().remove(inode.layout());
       }
     }
   }

@@ -91,9 +91,10 @@ final class DirectoryTree {
         && named
         && !inodes.delegations().isDelegated(inode.id)
         && !inodes.quotas().coverAny(inode)
-        && !CopyCommands.areWanted(inode)
-        && StripedFiles.wantedIn(inode).isEmpty()
-        && StripedFiles.bytes(inode) == 0
+        && !PlacementXattrs.hasReplicas(inode)
+        && PlacementXattrs.stripe(inode).isEmpty()
+        && !inode.layout().hasSeveralParts()
+        && (inode.layout().version() == 0 || !inode.layout().isReplicated())
         && inodes.exports().find(inode.id) == null;
   }
 

@@ -41,10 +41,10 @@ final class ExportCommands {
     checkLives(inode.id);
     inodes.exports().remove(inode.id);
     if (ask.hasExporter()) {
-      if (!nodes.isLiving(inode.home)) {
+      if (!nodes.isLiving(inode.home())) {
         throw new RefusedException(Errno.ESTALE, "the home is not a member");
       }
-      inodes.exports().add(inode.id, inode.home, ask.getExporter());
+      inodes.exports().add(inode.id, inode.home(), ask.getExporter());
       inodes.forEachNameOf(inode, inodes.exports()::entered);
     }
     return FixedReplies.DONE;

@@ -1,6 +1,9 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.meta.FileLayouts;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.FileCountsQuery;
 import io.regionfs.proto.FileGroup;
 import io.regionfs.proto.FileGroups;
@@ -10,7 +13,6 @@ import io.regionfs.proto.FilesAtQuery;
 import io.regionfs.proto.Reply;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -25,66 +27,56 @@ final class FileCensus {
   /** How many inodes one page examines. Commands wait meanwhile. */
   private static final int PAGE_INODES = 20_000;
 
-  private final Map<Layout, Long> counts = new HashMap<>();
+  private final Map<Group, Long> counts = new HashMap<>();
 
   /** As {@link FileLayout}, but cheap enough to be made for every change of a file. */
-  record Layout(
-      int home, List<Integer> copies, int replicas, List<Integer> stripes, boolean unreported) {
+  record Group(Layout layout, boolean unreported) {
     // The methods that a record has by itself are slow until the second compiler has seen them.
-
     @Override
     public boolean equals(@Nullable Object other) {
-      return other instanceof Layout layout
-          && home == layout.home
-          && replicas == layout.replicas
-          && unreported == layout.unreported
-          && same(copies, layout.copies)
-          && same(stripes, layout.stripes);
-    }
-
-    private static boolean same(List<Integer> one, List<Integer> other) {
-      return one.isEmpty() ? other.isEmpty() : one.equals(other);
+      return other instanceof Group group
+          && unreported == group.unreported
+          && layout.equals(group.layout);
     }
 
     @Override
     public int hashCode() {
-      int hosts = copies.isEmpty() && stripes.isEmpty() ? 0 : Objects.hash(copies, stripes);
-      return 31 * (31 * home + hosts) + 2 * replicas + (unreported ? 1 : 0);
+      return 2 * layout.hashCode() + (unreported ? 1 : 0);
     }
 
     FileLayout message() {
-      return FileLayout.newBuilder()
-          .setHome(home)
-          .addAllCopies(copies)
-          .setReplicas(replicas)
-          .addAllStripeHosts(stripes)
-          .setUnreported(unreported)
-          .build();
+      return FileLayouts.message(layout, unreported);
     }
   }
 
   /** Null unless the inode is a file that has a name and may have bytes. */
-  static @Nullable Layout layoutOf(Inode inode) {
+  static @Nullable Group groupOf(Inode inode) {
     boolean empty = inode.shownSize() == 0;
     if (inode.type() != FileType.FILE_TYPE_FILE
         || inode.links == 0
         || (empty && !inode.isAtHome())) {
       return null;
     }
-    return new Layout(
-        inode.home,
-        CopyCommands.hosts(inode),
-        CopyCommands.wanted(inode),
-        StripedFiles.hosts(inode),
-        empty);
+    return new Group(upToDate(inode.layout()), empty);
   }
 
-  void changed(@Nullable Layout before, @Nullable Layout now) {
+  /** Without the version and the syncing hosts, which say nothing about where bytes are safe. */
+  private static Layout upToDate(Layout layout) {
+    Layout rest = layout.withVersion(0);
+    for (int i = 0; i < layout.parts().size(); i++) {
+      for (NodeId host : layout.part(i).syncing()) {
+        rest = rest.withPart(i, rest.part(i).without(host));
+      }
+    }
+    return rest;
+  }
+
+  void changed(@Nullable Group before, @Nullable Group now) {
     if (Objects.equals(before, now)) {
       return;
     }
     if (before != null) {
-      counts.computeIfPresent(before, (layout, count) -> count == 1 ? null : count - 1);
+      counts.computeIfPresent(before, (group, count) -> count == 1 ? null : count - 1);
     }
     if (now != null) {
       counts.merge(now, 1L, Long::sum);
@@ -96,11 +88,11 @@ final class FileCensus {
     FileGroups.Builder answer = FileGroups.newBuilder();
     counts.forEach(
         (key, count) -> {
-          FileLayout layout = key.message();
-          if (layout.getCopiesCount() + 1 < layout.getReplicas()
-              || FileLayouts.nodes(layout).stream()
+          if (key.layout.parts().stream().anyMatch(ReplicaSet::lacksReplicas)
+              || key.layout.hosts().stream()
+                  .map(NodeId::value)
                   .anyMatch(node -> asked.contains(node) || !nodes.isLiving(node))) {
-            answer.addGroupsBuilder().setLayout(layout).setCount(count);
+            answer.addGroupsBuilder().setLayout(key.message()).setCount(count);
           }
         });
     for (Nodes.Member member : nodes.all()) {
@@ -114,17 +106,14 @@ final class FileCensus {
   static Reply list(FilesAtQuery query, Inodes inodes) {
     int node = query.getNode();
     FileGroups.Builder answer = FileGroups.newBuilder().setLastInode(inodes.lastId());
-    Map<Layout, FileGroup.Builder> groups = new LinkedHashMap<>();
-    boolean any = inodes.countAtHome(node) > 0 || inodes.copiesAt(node) > 0;
+    Map<Group, FileGroup.Builder> groups = new LinkedHashMap<>();
+    boolean any = inodes.countAtHome(node) > 0 || inodes.layouts().backupsAt(node) > 0;
     Inode inode = any ? inodes.table().after(query.getAfter()) : null;
     for (int seen = 1; inode != null; seen++) {
-      Layout layout = layoutOf(inode);
-      if (layout != null
-          && (layout.home == node
-              || layout.copies.contains(node)
-              || layout.stripes.contains(node))) {
+      Group group = groupOf(inode);
+      if (group != null && group.layout.partOf(new NodeId(node)) >= 0) {
         groups
-            .computeIfAbsent(layout, key -> FileGroup.newBuilder().setLayout(key.message()))
+            .computeIfAbsent(group, key -> FileGroup.newBuilder().setLayout(key.message()))
             .addInodes(inode.id);
       }
       if (seen == PAGE_INODES) {

@@ -4,6 +4,8 @@ import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Relatime;
 import io.regionfs.model.AttributeChange;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
@@ -38,8 +40,8 @@ class Inode {
 
   final long id;
 
-  /** Changes only when the file moves: see {@link Inodes#move}. */
-  int home;
+  /** Shared with other inodes: see {@link LayoutTable}. */
+  private Layout layout;
 
   int uid;
   int gid;
@@ -63,7 +65,10 @@ class Inode {
 
   Inode(long id, Create create, int gid, int mode, long now) {
     this.id = id;
-    this.home = create.getType() == FileType.FILE_TYPE_FILE ? create.getHome() : 0;
+    this.layout =
+        create.getType() == FileType.FILE_TYPE_FILE
+            ? Layout.plain(new NodeId(create.getHome()))
+            : Layout.NONE;
     this.bits = (mode & MODE_BITS) | typeBits(create.getType().getNumber());
     this.uid = create.getUid();
     this.gid = gid;
@@ -76,7 +81,7 @@ class Inode {
 
   Inode(SnapshotInode record) {
     id = record.getId();
-    home = record.getHome();
+    layout = Layout.NONE; // InodeRecords restores it with the extended attributes
     bits = (record.getMode() & MODE_BITS) | typeBits(record.getTypeValue());
     setAtHome(record.getAtHome());
     setLinkable(record.getLinkable());
@@ -105,6 +110,21 @@ class Inode {
   final FileType type() {
     int high = (bits >> HIGH_TYPE_SHIFT) & 1;
     return FileType.forNumber(((bits >> TYPE_SHIFT) & TYPE_BITS) | (high << 2));
+  }
+
+  /** Where the bytes of a file are; {@link Layout#NONE} for other types. */
+  final Layout layout() {
+    return layout;
+  }
+
+  /** Only for {@link Inodes}, which counts the inodes of each layout. */
+  final void setLayout(Layout shared) {
+    layout = shared;
+  }
+
+  /** The number of the node that has the size of a file; 0 for other types. */
+  final int home() {
+    return layout.home().value();
   }
 
   final int mode() {
@@ -196,29 +216,36 @@ class Inode {
   }
 
   final Attributes attributes() {
-    return Attributes.newBuilder()
-        .setInode(id)
-        .setType(type())
-        .setMode(mode())
-        .setUid(uid)
-        .setGid(gid)
-        .setLinks(links)
-        .setSize(shownSize())
-        .setAllocatedBytes(allocatedBytes)
-        .setAtime(Messages.time(atime))
-        .setMtime(Messages.time(mtime))
-        .setCtime(Messages.time(ctime))
-        .setBtime(Messages.time(btime))
-        .setHome(home)
-        .setAtHome(isAtHome())
-        .setCapability(hasCapability())
-        .setNoXattrs(xattrs == null || xattrs.isEmpty())
-        .setDevice(device())
-        .setReplicas(isDirectory() ? 0 : CopyCommands.wanted(this))
-        .addAllCopies(CopyCommands.hosts(this))
-        .setStripeBytes(StripedFiles.bytes(this))
-        .addAllStripeHosts(StripedFiles.hosts(this))
-        .build();
+    Attributes.Builder message =
+        Attributes.newBuilder()
+            .setInode(id)
+            .setType(type())
+            .setMode(mode())
+            .setUid(uid)
+            .setGid(gid)
+            .setLinks(links)
+            .setSize(shownSize())
+            .setAllocatedBytes(allocatedBytes)
+            .setAtime(Messages.time(atime))
+            .setMtime(Messages.time(mtime))
+            .setCtime(Messages.time(ctime))
+            .setBtime(Messages.time(btime))
+            .setHome(home())
+            .setAtHome(isAtHome())
+            .setCapability(hasCapability())
+            .setNoXattrs((xattrs == null || xattrs.isEmpty()) && !StoredLayouts.isInXattrs(layout))
+            .setDevice(device())
+            .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this))
+            .addAllCopies(Messages.numbers(layout.part(0).inSync()));
+    if (layout.isStriped()) {
+      message
+          .setStripeBytes(layout.stripeBytes())
+          .addAllStripeHosts(Messages.numbers(layout.primaries()));
+    }
+    if (layout.version() > 0) {
+      message.setLayout(Messages.layout(layout));
+    }
+    return message.build();
   }
 
   final boolean hasCapability() {
@@ -279,7 +306,9 @@ class Inode {
     changed(now);
   }
 
-  /** Sets the change time. It never stays the same: {@link MoveCommand} relies on that. */
+  /**
+   * Sets the change time. It never stays the same: {@link OldLayoutCommands#move} relies on that.
+   */
   final void changed(Stamp now) {
     ctime = now.next(ctime);
   }
@@ -321,12 +350,14 @@ class Inode {
   }
 
   private void addVisibleTo(Fingerprint print) {
-    print.add(id).add(bits & ~(TOUCHED | GONE)).add(target()).add(home);
+    print.add(id).add(bits & ~(TOUCHED | GONE)).add(target()).add(home());
     print.add(uid).add(gid).add(links).add(size).add(allocatedBytes);
     print.add(atime).add(mtime).add(ctime).add(btime);
-    if (xattrs != null) {
-      print.add(xattrs.print());
+    Xattrs stored = StoredLayouts.xattrs(this);
+    if (stored != null) {
+      print.add(stored.print());
     }
+    StoredLayouts.addTo(print, layout);
   }
 
   /** A checksum of the inode, without the names in it. */
@@ -361,7 +392,7 @@ class Inode {
             .setMtime(mtime)
             .setCtime(ctime)
             .setBtime(btime)
-            .setHome(home)
+            .setHome(home())
             .setAtHome(isAtHome())
             .setLinkable(isLinkable())
             .setQuota(quota);
@@ -372,8 +403,12 @@ class Inode {
         record.setLocks(locks.record(id));
       }
     }
-    if (xattrs != null) {
-      record.addAllXattrs(xattrs.records());
+    Xattrs stored = StoredLayouts.xattrs(this);
+    if (stored != null) {
+      record.addAllXattrs(stored.records());
+    }
+    if (layout.version() > 0) {
+      record.setLayout(Messages.layout(layout));
     }
     return record;
   }

@@ -23,8 +23,10 @@ final class InodeCommands {
   private static final ByteString HOME = ByteString.copyFromUtf8(Metadata.HOME);
 
   private final Inodes inodes;
+  private final LayoutCommands layouts;
 
-  InodeCommands(Inodes inodes) {
+  InodeCommands(Inodes inodes, LayoutCommands layouts) {
+    this.layouts = layouts;
     this.inodes = inodes;
   }
 
@@ -58,7 +60,8 @@ final class InodeCommands {
   }
 
   private void put(Inode inode, ByteString name, ByteString value, int flags, int limit) {
-    inodes.setXattrs(inode, xattrs(inode).with(name, inodes.shared(value), flags, limit));
+    int hidden = StoredLayouts.hiddenBytes(inode);
+    inodes.setXattrs(inode, xattrs(inode).with(name, inodes.shared(value), flags, limit, hidden));
   }
 
   /**
@@ -75,6 +78,7 @@ final class InodeCommands {
       return setAcl(inode, set, now);
     }
     put(inode, inodes.shared(set.getName()), set.getValue(), set.getFlags(), limit(set));
+    layouts.followXattrs(inode);
     inode.changed(now);
     inodes.mayHaveGivenPrivileges(inode);
     return FixedReplies.DONE;
@@ -124,6 +128,7 @@ final class InodeCommands {
       drop(inode, remove.getName());
     } else {
       inodes.setXattrs(inode, xattrs(inode).without(remove.getName()));
+      layouts.followXattrs(inode);
     }
     inode.changed(now);
     return FixedReplies.DONE;
@@ -158,17 +163,17 @@ final class InodeCommands {
     if (made.isDirectory() && !home.isEmpty()) {
       put(made, HOME, home);
     }
-    ByteString stripe = StripedFiles.wantedIn(parent);
+    ByteString stripe = PlacementXattrs.stripe(parent);
     if (made.isDirectory() && !stripe.isEmpty()) {
-      put(made, StripedFiles.WANTED, stripe);
+      put(made, PlacementXattrs.STRIPE, stripe);
     }
-    ByteString copies = CopyCommands.wantedIn(parent);
+    ByteString copies = PlacementXattrs.replicas(parent);
     if (!copies.isEmpty() && (made.isDirectory() || made.type() == FileType.FILE_TYPE_FILE)) {
-      put(made, CopyCommands.WANTED, copies);
+      put(made, PlacementXattrs.REPLICAS, copies);
     } else if (copies.isEmpty() && made.type() == FileType.FILE_TYPE_FILE) {
-      ByteString asked = CopyCommands.askedFor(create);
+      ByteString asked = PlacementXattrs.askedFor(create);
       if (!asked.isEmpty()) {
-        put(made, CopyCommands.WANTED, asked);
+        put(made, PlacementXattrs.REPLICAS, asked);
       }
     }
     ByteString inherited = inherited(parent, create);

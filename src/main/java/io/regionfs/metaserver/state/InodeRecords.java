@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.proto.DirectoryEntry;
+import io.regionfs.proto.FileType;
 import io.regionfs.proto.SnapshotEntries;
 import io.regionfs.proto.SnapshotInode;
 import io.regionfs.proto.SnapshotOpen;
@@ -23,8 +24,12 @@ final class InodeRecords {
           default -> throw new IllegalArgumentException("inode " + record.getId() + " has no type");
         };
     namespace.inodes().put(inode);
-    namespace.inodes().setXattrs(inode, Xattrs.of(record.getXattrsList()));
-    namespace.inodes().countStripes(inode, 1);
+    namespace.inodes().setXattrs(inode, StoredLayouts.xattrs(record));
+    if (inode.type() == FileType.FILE_TYPE_FILE) {
+      namespace
+          .inodes()
+          .setLayout(inode, StoredLayouts.layout(record, PlacementXattrs.wanted(inode)));
+    }
     for (SnapshotOpen open : record.getOpensList()) {
       namespace.nodes().opened(open.getNode(), inode.id);
     }

@@ -3,13 +3,13 @@ package io.regionfs.metaserver.state;
 import com.google.protobuf.ByteString;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Removal;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Set;
@@ -31,14 +31,7 @@ public final class Inodes {
   private final InodeTable table = new InodeTable();
   private final TreeMap<Integer, NavigableSet<Long>> deadByHome = new TreeMap<>();
 
-  /** The number of inodes by home. A striped file counts at each node that has stripes of it. */
-  private final Map<Integer, Integer> countByHome = new HashMap<>();
-
-  /** The number of copies that count, by the node that has them. */
-  private final Map<Integer, Integer> copiesByHost = new HashMap<>();
-
-  private int striped;
-
+  private final LayoutTable layouts = new LayoutTable();
   private final Interner<Xattrs> sharedXattrs = new Interner<>();
   private final Interner<ByteString> sharedBytes = new Interner<>();
   private final Exports exports = new Exports();
@@ -199,32 +192,7 @@ public final class Inodes {
   void put(Inode inode) {
     table.add(inode);
     mutations.added(inode);
-    countByHome.merge(inode.home, 1, Integer::sum);
-  }
-
-  /**
-   * Counts a file also at the nodes that have only stripes of it.
-   *
-   * @param change 1, or −1 before the file loses them
-   */
-  void countStripes(Inode inode, int change) {
-    List<Integer> hosts = StripedFiles.hosts(inode);
-    striped += hosts.isEmpty() ? 0 : change;
-    for (int host : hosts) {
-      if (host != inode.home) {
-        count(countByHome, host, change);
-      }
-    }
-  }
-
-  private void countCopies(Inode inode, int change) {
-    for (int host : CopyCommands.hosts(inode)) {
-      count(copiesByHost, host, change);
-    }
-  }
-
-  private static void count(Map<Integer, Integer> counts, int host, int change) {
-    counts.merge(host, change, (before, now) -> before + now == 0 ? null : before + now);
+    inode.setLayout(layouts.add(inode.layout()));
   }
 
   /**
@@ -257,14 +225,12 @@ public final class Inodes {
 
   void setXattrs(Inode inode, Xattrs xattrs) {
     touch(inode);
-    countCopies(inode, -1);
     if (xattrs.isEmpty()) {
       inode.xattrs = null;
     } else {
       boolean small = xattrs.totalBytes() <= MAX_SHARED_BYTES;
       inode.xattrs = small ? sharedXattrs.of(xattrs) : xattrs;
     }
-    countCopies(inode, 1);
   }
 
   /**
@@ -333,16 +299,14 @@ public final class Inodes {
     exports.remove(inode.id);
     delegations.remove(inode.id);
     quotas.removed(inode);
-    countStripes(inode, -1);
-    countCopies(inode, -1);
-    countByHome.computeIfPresent(inode.home, (home, count) -> count == 1 ? null : count - 1);
-    if (inode.home == 0) {
+    layouts.remove(inode.layout());
+    if (inode.home() == 0) {
       return Removal.getDefaultInstance();
     }
-    addDead(inode.home, inode.id);
-    CopyCommands.hosts(inode).forEach(host -> addDead(host, inode.id));
-    StripedFiles.hosts(inode).forEach(host -> addDead(host, inode.id));
-    return Removal.newBuilder().setDeadInode(inode.id).setHome(inode.home).build();
+    for (ReplicaSet part : inode.layout().parts()) {
+      part.hosts().forEach(host -> addDead(host.value(), inode.id));
+    }
+    return Removal.newBuilder().setDeadInode(inode.id).setHome(inode.home()).build();
   }
 
   void addDead(int home, long id) {
@@ -389,29 +353,25 @@ public final class Inodes {
 
   /** Whether this node is the home of an inode, or may still hold the bytes of a dead one. */
   boolean isHome(int node) {
-    return countByHome.containsKey(node) || deadByHome.containsKey(node);
+    return countAtHome(node) > 0 || deadByHome.containsKey(node);
   }
 
-  /** Gives a file another home. */
-  void move(Inode inode, int to) {
-    touch(inode);
-    countByHome.computeIfPresent(inode.home, (home, count) -> count == 1 ? null : count - 1);
-    countByHome.merge(to, 1, Integer::sum);
-    inode.home = to;
+  /** Stores a layout as it is. {@link LayoutCommands} checks it and gives it its version. */
+  void setLayout(Inode inode, Layout layout) {
+    if (!layout.equals(inode.layout())) {
+      touch(inode);
+      layouts.remove(inode.layout());
+      inode.setLayout(layouts.add(layout));
+    }
   }
 
-  /** Whether there are striped files. */
-  boolean hasStriped() {
-    return striped > 0;
+  LayoutTable layouts() {
+    return layouts;
   }
 
-  /** The number of inodes whose home is this node. */
+  /** The number of inodes of which this node is the primary of a part. */
   public int countAtHome(int node) {
-    return countByHome.getOrDefault(node, 0);
-  }
-
-  int copiesAt(int node) {
-    return copiesByHost.getOrDefault(node, 0);
+    return layouts.primariesAt(node);
   }
 
   /** Refuses names that no entry can have: ENAMETOOLONG, EINVAL. */

@@ -26,10 +26,10 @@ final class MutationListener {
   /**
    * @param made whether this command created the inode
    * @param visible the checksum of what clients could see before the command
-   * @param layout under which the census counted the inode before the command
+   * @param group under which the census counted the inode before the command
    */
   private record Touched(
-      Inode inode, boolean made, long visible, FileCensus.@Nullable Layout layout) {}
+      Inode inode, boolean made, long visible, FileCensus.@Nullable Group group) {}
 
   void begin() {
     changes.clear();
@@ -44,7 +44,7 @@ final class MutationListener {
       preImages.save(inode);
     }
     sum -= inode.print();
-    touched.add(new Touched(inode, false, inode.visible(), FileCensus.layoutOf(inode)));
+    touched.add(new Touched(inode, false, inode.visible(), FileCensus.groupOf(inode)));
     inode.setTouched(true);
   }
 
@@ -152,7 +152,7 @@ final class MutationListener {
     for (Touched one : touched) {
       Inode inode = one.inode;
       inode.setTouched(false);
-      census.changed(one.layout, inode.isGone() ? null : FileCensus.layoutOf(inode));
+      census.changed(one.group, inode.isGone() ? null : FileCensus.groupOf(inode));
       if (!inode.isGone()) {
         sum += inode.print();
       }

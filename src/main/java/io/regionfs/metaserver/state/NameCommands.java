@@ -3,6 +3,7 @@ package io.regionfs.metaserver.state;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
+import io.regionfs.model.Layout;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Link;
@@ -23,6 +24,7 @@ final class NameCommands {
   private final Nodes nodes;
   private final Sessions sessions;
   private final InodeCommands inodeCommands;
+  private final LayoutCommands layouts;
   private final QuotaCommands quotaCommands;
 
   NameCommands(
@@ -30,8 +32,10 @@ final class NameCommands {
       Nodes nodes,
       Sessions sessions,
       InodeCommands inodeCommands,
+      LayoutCommands layouts,
       QuotaCommands quotaCommands) {
     this.quotaCommands = quotaCommands;
+    this.layouts = layouts;
     this.inodes = inodes;
     this.nodes = nodes;
     this.sessions = sessions;
@@ -57,11 +61,12 @@ final class NameCommands {
       throw new RefusedException(
           Errno.EREMCHG, "the directory's " + Metadata.HOME + " is another than the home's");
     }
-    if (create.hasParentHome() && !create.getParentStripe().equals(StripedFiles.wantedIn(parent))) {
+    if (create.hasParentHome()
+        && !create.getParentStripe().equals(PlacementXattrs.stripe(parent))) {
       throw new RefusedException(
           Errno.EREMCHG, "the directory's " + Metadata.STRIPE + " is another than the file's");
     }
-    boolean striped = StripedFiles.check(create);
+    Layout layout = layouts.askedFor(create);
     boolean open = create.getOpenBy() != 0;
     if (open) {
       sessions.checkMember(create.getOpenBy());
@@ -71,7 +76,7 @@ final class NameCommands {
     Inode inode = make(create, newInode.getAsLong(), parent, now.nanos());
     inode.quota = quota;
     if (create.hasExporter() && create.getType() == FileType.FILE_TYPE_FILE) {
-      inodes.exports().add(inode.id, inode.home, create.getExporter());
+      inodes.exports().add(inode.id, inode.home(), create.getExporter());
     }
     if (create.getUnnamed()) {
       inode.links = 0;
@@ -83,12 +88,7 @@ final class NameCommands {
     }
     inodes.quotas().added(inode);
     inodeCommands.inherit(parent, create, inode);
-    if (striped
-        && !CopyCommands.areWanted(inode)
-        && !inodes.quotas().limitBytes(inode)
-        && nodes.unaware() == null) {
-      StripedFiles.set(inodes, inode, create.getStripeBytes(), create.getStripeHostsList());
-    }
+    layouts.begin(inode, layout);
     if (inode.isDirectory()) {
       parent.links++;
     }
@@ -99,8 +99,8 @@ final class NameCommands {
     return inode.isDirectory()
             && nodes.isLiving(create.getDelegateTo())
             && !inodes.quotas().coverAny(inode)
-            && !CopyCommands.areWanted(inode)
-            && StripedFiles.wantedIn(inode).isEmpty()
+            && !PlacementXattrs.hasReplicas(inode)
+            && PlacementXattrs.stripe(inode).isEmpty()
         ? delegated(inode, create, reply)
         : reply;
   }

@@ -35,6 +35,7 @@ public final class NamedInodes {
       case END_LOCKS -> List.of(operation.getEndLocks().getInode());
       case EXPORT_FILE -> List.of(operation.getExportFile().getInode());
       case END_EXPORT -> List.of(operation.getEndExport());
+      case CHANGE_LAYOUT -> List.of(operation.getChangeLayout().getInode());
       case MOVE_FILE -> List.of(operation.getMoveFile().getInode());
       case SET_COPIES -> List.of(operation.getSetCopies().getInode());
       case TAKE_HOME -> List.of(operation.getTakeHome().getInode());

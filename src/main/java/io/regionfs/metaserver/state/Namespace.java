@@ -4,6 +4,8 @@ import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.Acquire;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.AddReplica;
@@ -47,13 +49,14 @@ public final class Namespace {
   private final ReplyCache replyCache = new ReplyCache();
   private final ExportCommands exports = new ExportCommands(inodes, nodes, mutations);
   private final Sessions sessions = new Sessions(inodes, nodes, locks, exports);
-  private final InodeCommands inodeCommands = new InodeCommands(inodes);
+  private final LayoutCommands layouts = new LayoutCommands(inodes, nodes);
+  private final InodeCommands inodeCommands = new InodeCommands(inodes, layouts);
   private final QuotaCommands quotas = new QuotaCommands(inodes);
   private final AllowanceCommands allowances = new AllowanceCommands(inodes, nodes);
   private final NameCommands names =
-      new NameCommands(inodes, nodes, sessions, inodeCommands, quotas);
+      new NameCommands(inodes, nodes, sessions, inodeCommands, layouts, quotas);
   private final Renames renames = new Renames(inodes, quotas);
-  private final CopyCommands copies = new CopyCommands(inodes, nodes);
+  private final OldLayoutCommands oldLayouts = new OldLayoutCommands(inodes, nodes, layouts);
   private final Queries queries = new Queries(inodes, locks, exports, allowances);
   private final DelegatedCommands delegated = new DelegatedCommands(inodes, this::applyDelegated);
   private final ClusterIdentity cluster = new ClusterIdentity();
@@ -163,9 +166,10 @@ public final class Namespace {
       case ADD_NODE -> addNode(operation.getAddNode(), now);
       case EXPIRE_NODE -> expireNode(operation.getExpireNode().getNode(), now);
       case FORGET_NODE -> forgetNode(operation.getForgetNode());
-      case MOVE_FILE -> MoveCommand.run(operation.getMoveFile(), inodes, nodes);
-      case SET_COPIES -> copies.set(operation.getSetCopies());
-      case TAKE_HOME -> copies.takeHome(operation.getTakeHome());
+      case CHANGE_LAYOUT -> layouts.change(operation.getChangeLayout());
+      case MOVE_FILE -> oldLayouts.move(operation.getMoveFile());
+      case SET_COPIES -> oldLayouts.setCopies(operation.getSetCopies());
+      case TAKE_HOME -> oldLayouts.takeHome(operation.getTakeHome());
       case DROPPED -> dropped(operation.getDropped());
       case SETTLE -> sessions.settle(operation.getSettle(), now);
       case OPEN_SESSION -> openSession(command);
@@ -325,7 +329,7 @@ public final class Namespace {
     for (long id = from; id < from + count; id++) {
       Inode inode = inodes.find(id);
       if (inode != null && inode.isAtHome() && !(inode.opens != null && inode.opens.isWritten())) {
-        found.add(new Unsettled(id, inode.home));
+        found.add(new Unsettled(id, inode.home()));
       }
     }
     return found;
@@ -348,10 +352,10 @@ public final class Namespace {
     return inode != null && inodes.quotas().coverAny(inode);
   }
 
-  /** Whether this node is the home of the file, or of some of its stripes. */
+  /** Whether this node is the primary of a part of the file. */
   public boolean hasBytesAt(long id, int node) {
     Inode inode = inodes.find(id);
-    return inode != null && (inode.home == node || StripedFiles.hosts(inode).contains(node));
+    return inode != null && inode.layout().roleOf(new NodeId(node)) == ReplicaSet.Role.PRIMARY;
   }
 
   /** Whether this node has the file open for writing, and no other one. */

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -80,9 +81,14 @@ public final class Nodes {
    */
   Member add(AddNode identity, Stamp now) {
     check(identity);
-    if (!identity.getKnowsCopies() && inodes.hasStriped()) {
+    if (!identity.getKnowsCopies() && inodes.layouts().hasStriped()) {
       throw new RefusedException(
           Errno.EOPNOTSUPP, "this host does not know striped files: upgrade RegionFS on it first");
+    }
+    if (!identity.getKnowsLayouts() && inodes.layouts().hasUnknownToOldNodes()) {
+      throw new RefusedException(
+          Errno.EOPNOTSUPP,
+          "this host does not know the layouts of some files: upgrade RegionFS on it first");
     }
     Member known = byKey.get(identity.getKey());
     if (known != null) {
@@ -183,7 +189,7 @@ public final class Nodes {
    * that is left of their files.
    */
   private int copiesAt(Member member) {
-    return member.identity.getStaysForCopies() ? inodes.copiesAt(member.id) : 0;
+    return member.identity.getStaysForCopies() ? inodes.layouts().backupsAt(member.id) : 0;
   }
 
   /** Removes a node that has ended. EBUSY if it has not, ENOTEMPTY if it has bytes of files. */
@@ -215,22 +221,27 @@ public final class Nodes {
 
   /** A living node that knows neither striped files nor those with copies; null: there is none. */
   @Nullable Member unaware() {
+    return livingWithout(AddNode::getKnowsCopies);
+  }
+
+  /** A living node of a release without layouts; null: there is none. */
+  @Nullable Member unawareOfLayouts() {
+    return livingWithout(AddNode::getKnowsLayouts);
+  }
+
+  /** A living node that lacks the ability; null: there is none. */
+  @Nullable Member livingWithout(Predicate<AddNode> ability) {
     for (Member member : byId.values()) {
-      if (member.living && !member.identity.getKnowsCopies()) {
+      if (member.living && !ability.test(member.identity)) {
         return member;
       }
     }
     return null;
   }
 
-  /** A living node of a release without layouts; null: there is none. */
-  @Nullable Member unawareOfLayouts() {
-    for (Member member : byId.values()) {
-      if (member.living && !member.identity.getKnowsLayouts()) {
-        return member;
-      }
-    }
-    return null;
+  /** Whether a node that knows layouts has joined. It does so only after all replicas know them. */
+  boolean anyKnowsLayouts() {
+    return byId.values().stream().anyMatch(member -> member.identity.getKnowsLayouts());
   }
 
   /** Whether this number belonged to a node that was removed. */

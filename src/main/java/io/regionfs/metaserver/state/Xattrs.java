@@ -85,6 +85,13 @@ final class Xattrs {
    * @param limit for all names and values together, in bytes
    */
   Xattrs with(ByteString name, ByteString value, int flags, int limit) {
+    return with(name, value, flags, limit, 0);
+  }
+
+  /**
+   * @param taken bytes of the limit that something else uses
+   */
+  Xattrs with(ByteString name, ByteString value, int flags, int limit, int taken) {
     check(name, value, flags, Math.min(limit, MAX_VALUE_BYTES));
     int at = find(name);
     if (at >= 0 && (flags & CREATE) != 0) {
@@ -94,7 +101,7 @@ final class Xattrs {
       throw new RefusedException(Errno.ENODATA, "no such attribute");
     }
     int freed = at < 0 ? 0 : name.size() + values[at].size();
-    int total = totalBytes() - freed + name.size() + value.size();
+    int total = taken + totalBytes() - freed + name.size() + value.size();
     if (total > limit || (at < 0 && names.length >= MAX_COUNT)) {
       throw new RefusedException(Errno.ENOSPC, "attributes of one inode beyond " + limit);
     }

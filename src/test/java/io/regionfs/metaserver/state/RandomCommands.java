@@ -5,6 +5,7 @@ import static io.regionfs.metaserver.state.Tree.bytes;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
 import io.regionfs.proto.AddReplica;
+import io.regionfs.proto.ChangeLayout;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.CloseFiles;
 import io.regionfs.proto.Command;
@@ -17,11 +18,13 @@ import io.regionfs.proto.Exporter;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Found;
+import io.regionfs.proto.LayoutRecord;
 import io.regionfs.proto.Link;
 import io.regionfs.proto.LockKind;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.OpenSession;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.PartRecord;
 import io.regionfs.proto.Remove;
 import io.regionfs.proto.RemoveXattr;
 import io.regionfs.proto.Rename;
@@ -132,6 +135,7 @@ final class RandomCommands {
         Tuple.of(3, exports()),
         Tuple.of(4, quotas()),
         Tuple.of(3, copies()),
+        Tuple.of(3, layouts()),
         Tuple.of(1, service()));
   }
 
@@ -226,6 +230,34 @@ final class RandomCommands {
                                 .setMost(held + more + ahead))
                         .build());
     return Arbitraries.oneOf(set, request);
+  }
+
+  private static Arbitrary<Operation> layouts() {
+    Arbitrary<PartRecord> part =
+        Combinators.combine(NODE, NODE.set().ofMaxSize(1), NODE.set().ofMaxSize(1))
+            .as(
+                (primary, inSync, syncing) ->
+                    PartRecord.newBuilder()
+                        .setPrimary(primary)
+                        .addAllInSync(inSync)
+                        .addAllSyncing(syncing)
+                        .build());
+    return Combinators.combine(
+            INODE, NODE, Arbitraries.integers().between(0, 1), part.list().ofMaxSize(2), FLAG)
+        .as(
+            (inode, node, version, parts, lost) -> {
+              LayoutRecord.Builder layout = LayoutRecord.newBuilder().setVersion(version);
+              parts.forEach(
+                  one -> layout.addParts(one.toBuilder().setStart(layout.getPartsCount())));
+              return Operation.newBuilder()
+                  .setChangeLayout(
+                      ChangeLayout.newBuilder()
+                          .setInode(inode)
+                          .setNode(node)
+                          .setLayout(layout)
+                          .setLost(lost))
+                  .build();
+            });
   }
 
   private static Arbitrary<Operation> copies() {

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Which hosts have copies of a file, and when one of them becomes its home. */
-class CopyCommandsTest {
+class OldLayoutCommandsTest {
   private static final int HOME = Tree.HOME;
 
   private final Tree tree = new Tree();
