@@ -102,7 +102,7 @@ END_OF_CONFIG
 start_filesystems() {
   local peer status
   say "two hosts with regionfs $peers"
-  "$here/cluster" up 2 --memory "${1}M"
+  "$here/cluster" up 2 --memory "${1}M" --meta-disk 2G # the peers keep their names on a tmpfs, too
   address=$("$here/cluster" address 1)
   one[regionfs]=$("$here/cluster" mount-dir 1) two[regionfs]=$("$here/cluster" mount-dir 2)
   for peer in $peers; do

@@ -93,6 +93,11 @@ def pool():
     compared("stripes_write_1m", 1)
     compared("stripes_read_link", 1.5)
     compared("stripes_write_link", 1.5)
+    for step, with_copies in (("create", 0.4), ("stat", 0.8), ("read", 0.8), ("unlink", 0.4)):
+        plain = median_of(lambda r: loaded(f"pool.small_plain.{r}")[step])
+        for kind, target in (("copies", with_copies), ("quota", 0.7)):
+            rate = median_of(lambda r: loaded(f"pool.small_{kind}.{r}")[step])
+            figures[f"{kind}_{step}_small"] = {"ratio": rate / plain, "at_least": target, "per_s": rate, "plain_per_s": plain}
     fabric = median_of(lambda r: loaded(f"pool.fabric.{r}")["megabytesPerSecond"])
 
     def moved(key):
