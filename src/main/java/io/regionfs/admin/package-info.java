@@ -1,5 +1,6 @@
 /**
- * What commands and daemons share to administer a cluster.
+ * Administers a cluster: the protocol between commands and running nodes ({@code ControlCommand}),
+ * and the work that is built on it, such as drain and balance.
  *
  * <p>Invariant: a failure reaches the user as one line that names its cause ({@code
  * CommandException}).

@@ -1,15 +1,13 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.daemon.ControlClient;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.FileMessages;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -28,7 +26,6 @@ import picocli.CommandLine.Spec;
           + " user.regionfs.replicas says how many copies a file should have.%n"
     })
 final class CheckCommand implements Callable<Integer> {
-  private static final Duration DEADLINE = Duration.ofSeconds(30);
 
   @Spec private @Nullable CommandSpec spec;
 
@@ -66,14 +63,14 @@ final class CheckCommand implements Callable<Integer> {
 
   private void check(MountedPath path) {
     if (Files.isDirectory(path.path())) {
-      TreeWalk.below(
-          path,
-          found -> {
-            if (found.isFile() && found.replicas() > 1 && found.mayHaveBytes()) {
-              byte[] name = found.path().getBytes(StandardCharsets.ISO_8859_1);
-              compare(path.node(), new String(name, StandardCharsets.UTF_8), found.inode());
-            }
-          });
+      path.tree()
+          .forEach(
+              found -> {
+                FileMessages.Entry file = found.entry();
+                if (file.isFile() && file.replicas() > 1 && file.mayHaveBytes()) {
+                  compare(path.node(), found.shownPath(), file.inode());
+                }
+              });
     } else {
       compare(path.node(), path.path().toString(), path.inode());
     }
@@ -84,12 +81,11 @@ final class CheckCommand implements Callable<Integer> {
     long missing = 0;
     long different = 0;
     do {
-      Map<String, @Nullable Object> answer =
-          ControlClient.ask(
-              node, Map.of("command", "check-copies", "inode", inode, "on", on), DEADLINE);
-      on = number(answer.get("on"));
-      missing = Math.max(missing, number(answer.get("missing")));
-      different += number(answer.get("different"));
+      FileMessages.Compared answer =
+          node.control().ask(ControlCommand.CHECK_COPIES, new FileMessages.Compare(inode, on));
+      on = answer.on();
+      missing = Math.max(missing, answer.missing());
+      different += answer.different();
     } while (on != 0);
     files++;
     if (missing > 0 || different > 0) {
@@ -102,9 +98,5 @@ final class CheckCommand implements Callable<Integer> {
                       ? different + " different, made anew"
                       : missing + " missing, or still being made"));
     }
-  }
-
-  private static long number(@Nullable Object value) {
-    return value instanceof Long number ? number : 0;
   }
 }

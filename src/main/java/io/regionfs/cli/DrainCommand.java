@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.HostDrain;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -41,10 +42,10 @@ final class DrainCommand implements Callable<Integer> {
   public Integer call() {
     RunningMounts.Entry node = StatusCommand.chosen(directory);
     host = HostNames.of(host, node);
-    HostDrain drain = new HostDrain(node, host);
+    HostDrain drain = new HostDrain(new MountedPath(node, node.mountPoint()).tree(), host);
     PrintWriter out = Objects.requireNonNull(spec).commandLine().getOut();
     if (undo) {
-      var unused = drain.takeNoFiles(false);
+      drain.undo();
       out.println(host + " takes files again");
       out.flush();
     } else {

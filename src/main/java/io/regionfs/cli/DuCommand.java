@@ -1,7 +1,10 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.FileMessages;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
-import io.regionfs.daemon.ControlClient;
+import io.regionfs.admin.TreeWalk;
 import io.regionfs.posix.Users;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -65,16 +69,17 @@ final class DuCommand implements Callable<Integer> {
   public Integer call() {
     MountedPath root = MountedPath.ofDirectory(directory);
     Map<Long, String> hosts = by == Subject.HOST ? hosts(root) : Map.of();
-    int prefix = TreeWalk.bytesOf(root).length() + 1;
+    int prefix = root.tree().root().length() + 1;
     Map<String, Use> uses = new HashMap<>();
     Set<Long> linked = new HashSet<>();
-    TreeWalk.below(
-        root,
-        found -> {
-          if (!found.isDirectory() && (found.links() < 2 || linked.add(found.inode()))) {
-            uses.merge(subject(found, prefix, hosts), new Use(1, found.bytes()), Use::plus);
-          }
-        });
+    root.tree()
+        .forEach(
+            found -> {
+              FileMessages.Entry entry = found.entry();
+              if (!entry.isDirectory() && (entry.links() < 2 || linked.add(entry.inode()))) {
+                uses.merge(subject(found, prefix, hosts), new Use(1, entry.bytes()), Use::plus);
+              }
+            });
     if (spec != null) {
       PrintWriter out = spec.commandLine().getOut();
       print(uses, out);
@@ -84,26 +89,20 @@ final class DuCommand implements Callable<Integer> {
   }
 
   private static Map<Long, String> hosts(MountedPath root) {
-    Map<Long, String> names = new HashMap<>();
-    Map<String, @Nullable Object> answer =
-        ControlClient.ask(root.node(), Map.of("command", "hosts"), StatusCommand.DEADLINE);
-    for (Object one : StatusText.list(answer, "hosts")) {
-      if (one instanceof Map<?, ?> node && node.get("id") instanceof Long id) {
-        names.put(id, String.valueOf(node.get("name")));
-      }
-    }
-    return names;
+    return root.node().control().ask(ControlCommand.HOSTS).hosts().stream()
+        .collect(Collectors.toMap(HostMessages.Host::id, HostMessages.Host::name));
   }
 
   private String subject(TreeWalk.Found found, int prefix, Map<Long, String> hosts) {
+    FileMessages.Entry entry = found.entry();
     return switch (by) {
       case USER -> {
-        String name = Users.nameOf((int) found.user());
-        yield name == null ? Long.toString(found.user()) : name;
+        String name = Users.nameOf((int) entry.user());
+        yield name == null ? Long.toString(entry.user()) : name;
       }
       case HOST ->
-          found.isFile()
-              ? hosts.getOrDefault(found.home(), "host number " + found.home())
+          entry.isFile()
+              ? hosts.getOrDefault(entry.home(), "host number " + entry.home())
               : "(none: symlinks and other names)";
       case DIRECTORY -> {
         int end = found.path().indexOf('/', prefix);

@@ -1,6 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.model.UserInput;
 import io.regionfs.verbs.device.DeviceName;
@@ -11,7 +12,6 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetAddress;
 import java.nio.file.Path;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -57,16 +57,14 @@ final class FabricOptions {
    *
    * @param mount the node's answer to the command "replicas"; older nodes do not tell
    */
-  void adopt(Map<String, ?> mount) {
-    if (!(mount.get("fabric") instanceof String fabric)) {
+  void adopt(HostMessages.ServiceAccess mount) {
+    if (mount.fabric() == null) {
       return;
     }
-    secret.adopt(
-        mount.get("secretFile") instanceof String file ? Path.of(file) : null,
-        Boolean.TRUE.equals(mount.get("encrypts")));
+    secret.adopt(mount.secretFile() == null ? null : Path.of(mount.secretFile()), mount.encrypts());
     if (wish == FabricRequest.Wish.AUTO && device == null) {
-      wish = UserInput.choice(fabric, FabricRequest.Wish.values()).orElse(wish);
-      device = mount.get("rdmaDevice") instanceof String name ? name : null;
+      wish = UserInput.choice(mount.fabric(), FabricRequest.Wish.values()).orElse(wish);
+      device = mount.rdmaDevice();
     }
   }
 

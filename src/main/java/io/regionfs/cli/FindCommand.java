@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.TreeWalk;
 import io.regionfs.model.FileHealth;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.TerminalText;
@@ -14,8 +14,6 @@ import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
@@ -42,8 +40,6 @@ import picocli.CommandLine.Spec;
       "  regionfs find --lost -0 /mnt/regions | xargs -0 rm --"
     })
 final class FindCommand implements Callable<Integer> {
-  /** The node asks the metadata service about each file that a host does not have. */
-  private static final Duration DEADLINE = Duration.ofMinutes(1);
 
   @Spec private @Nullable CommandSpec spec;
 
@@ -79,8 +75,9 @@ final class FindCommand implements Callable<Integer> {
     try (OutputStream out = new BufferedOutputStream(new FileOutputStream(FileDescriptor.out))) {
       UnreadableFiles files =
           new UnreadableFiles(
-              (host, inodes) -> missing(root.node(), host, inodes), one -> found(one, out));
-      TreeWalk.below(root, files::consider);
+              request -> root.node().control().ask(ControlCommand.MISSING, request),
+              one -> found(one, out));
+      root.tree().forEach(files::consider);
       files.finish();
     } catch (UncheckedIOException e) {
       throw e.getCause();
@@ -93,12 +90,6 @@ final class FindCommand implements Callable<Integer> {
       err.flush();
     }
     return Main.DONE;
-  }
-
-  private static Map<String, @Nullable Object> missing(
-      RunningMounts.Entry node, long host, List<Long> inodes) {
-    return ControlClient.ask(
-        node, Map.of("command", "missing", "home", host, "inodes", inodes), DEADLINE);
   }
 
   private void found(UnreadableFiles.Unreadable one, OutputStream out) {

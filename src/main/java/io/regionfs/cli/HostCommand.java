@@ -1,10 +1,10 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.ControlClient;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -36,9 +36,9 @@ final class HostCommand implements Runnable {
   int list(@Mixin MountQuestion question) {
     var unused =
         question.ask(
-            Map.of("command", "hosts"),
-            StatusCommand.DEADLINE,
-            (answer, out) -> StatusText.nodes(StatusText.list(answer, "hosts"), out));
+            ControlCommand.HOSTS,
+            new ControlCommand.Empty(),
+            (answer, out) -> StatusText.nodes(answer.hosts(), out));
     return Main.DONE;
   }
 
@@ -61,9 +61,7 @@ final class HostCommand implements Runnable {
           @Nullable Path directory) {
     RunningMounts.Entry node = StatusCommand.chosen(directory);
     String name = HostNames.of(typed, node);
-    var unused =
-        ControlClient.ask(
-            node, Map.of("command", "host-forget", "name", name), StatusCommand.DEADLINE);
+    var unused = node.control().ask(ControlCommand.HOST_FORGET, new HostMessages.Forget(name));
     if (spec != null) {
       PrintWriter out = spec.commandLine().getOut();
       out.println(name + " is forgotten");

@@ -1,11 +1,10 @@
 package io.regionfs.cli;
 
-import io.regionfs.daemon.ControlClient;
+import io.regionfs.admin.ControlCommand;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.model.UserInput;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 
 /** Finds the host that an argument of a command names. */
 final class HostNames {
@@ -18,13 +17,7 @@ final class HostNames {
    */
   static String of(String typed, RunningMounts.Entry node, String... keywords) {
     List<String> known = new ArrayList<>(List.of(keywords));
-    Map<String, ?> answer =
-        ControlClient.ask(node, Map.of("command", "hosts"), StatusCommand.DEADLINE);
-    for (Object host : StatusText.list(answer, "hosts")) {
-      if (host instanceof Map<?, ?> fields && fields.get("name") instanceof String name) {
-        known.add(name);
-      }
-    }
+    node.control().ask(ControlCommand.HOSTS).hosts().forEach(host -> known.add(host.name()));
     return UserInput.hostName(typed, known);
   }
 }

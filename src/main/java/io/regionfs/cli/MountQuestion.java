@@ -1,10 +1,9 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.Json;
-import io.regionfs.daemon.ControlClient;
 import java.io.PrintWriter;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -32,16 +31,14 @@ final class MountQuestion {
    *
    * @param text prints it for people
    */
-  Map<String, @Nullable Object> ask(
-      Map<String, Object> request,
-      Duration deadline,
-      BiConsumer<Map<String, @Nullable Object>, PrintWriter> text) {
-    Map<String, @Nullable Object> answer =
-        ControlClient.ask(StatusCommand.chosen(directory), request, deadline);
+  <Q, R> R ask(ControlCommand<Q, R> command, Q request, BiConsumer<R, PrintWriter> text) {
+    Map<String, @Nullable Object> fields =
+        StatusCommand.chosen(directory).control().askForJson(command, request);
+    R answer = Json.convert(fields, command.reply());
     if (spec != null) {
       PrintWriter out = spec.commandLine().getOut();
       if (json) {
-        out.println(Json.write(answer));
+        out.println(Json.write(fields));
       } else {
         text.accept(answer, out);
       }

@@ -1,6 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.TreeWalk;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.IOException;
@@ -43,6 +44,10 @@ record MountedPath(RunningMounts.Entry node, Path path) {
       throw new CommandException(found.path + " is not a directory");
     }
     return found;
+  }
+
+  TreeWalk tree() {
+    return new TreeWalk(node.control(), path, this::inode);
   }
 
   /**

@@ -1,8 +1,8 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.FileMover;
 import java.io.PrintWriter;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -53,9 +53,9 @@ final class MoveCommand implements Callable<Integer> {
       MountedPath found = MountedPath.of(path);
       host = HostNames.of(host, found.node(), EMPTIEST);
       String target = host.equals(EMPTIEST) ? "" : host;
-      FileMover mover = new FileMover(found.node(), err);
+      FileMover mover = new FileMover(found.node().control(), err);
       if (Files.isDirectory(found.path())) {
-        TreeWalk.below(found, one -> move(mover, one, target, 0));
+        found.tree().forEach(one -> mover.move(one, target, 0));
       } else {
         mover.move(found.path().toString(), found.inode(), target);
       }
@@ -67,27 +67,12 @@ final class MoveCommand implements Callable<Integer> {
     }
     PrintWriter out = spec.commandLine().getOut();
     out.println(
-        summary(files, bytes)
+        FileMover.summary(files, bytes)
             + (host.equals(EMPTIEST) ? " moved" : (files == 1 ? " is at " : " are at ") + host));
     out.flush();
     if (failed > 0) {
       throw new CommandException(failed + (failed == 1 ? " file" : " files") + " did not move");
     }
     return Main.DONE;
-  }
-
-  static String summary(long files, long bytes) {
-    return files + (files == 1 ? " file" : " files") + " with " + StatusText.bytes(bytes);
-  }
-
-  /**
-   * @param from as in {@link FileMover#move(String, long, String, long)}
-   */
-  static void move(FileMover mover, TreeWalk.Found found, String target, long from) {
-    if (found.isFile()) {
-      String path =
-          new String(found.path().getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
-      mover.move(path, found.inode(), target, from);
-    }
   }
 }

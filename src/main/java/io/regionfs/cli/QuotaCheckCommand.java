@@ -1,11 +1,10 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.QuotaMessages;
+import io.regionfs.model.Sizes;
 import java.io.PrintWriter;
-import java.time.Duration;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -21,7 +20,6 @@ import picocli.CommandLine.Option;
           + " and was not repaired, or if a host does not answer.%n"
     })
 final class QuotaCheckCommand implements Callable<Integer> {
-  private static final Duration DEADLINE = Duration.ofMinutes(10);
 
   @Option(names = "--repair", description = "Correct what differs.")
   private boolean repair;
@@ -30,49 +28,42 @@ final class QuotaCheckCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    Map<String, @Nullable Object> answer =
-        question.ask(Map.of("command", "quota-check", "repair", repair), DEADLINE, this::print);
-    return Boolean.TRUE.equals(answer.get("right")) ? Main.DONE : Main.FAILED;
+    QuotaMessages.Check check = new QuotaMessages.Check(repair);
+    return question.ask(ControlCommand.QUOTA_CHECK, check, this::print).right()
+        ? Main.DONE
+        : Main.FAILED;
   }
 
-  private void print(Map<String, @Nullable Object> answer, PrintWriter out) {
+  private void print(QuotaMessages.Checked answer, PrintWriter out) {
     String done = repair ? " (repaired)" : "";
-    for (Map<?, ?> quota : list(answer, "differences")) {
+    for (QuotaMessages.Difference quota : answer.differences()) {
       out.printf(
           "%s: %s files and %s counted, but %s and %s in use%s%n",
           QuotaListCommand.subject(quota),
-          quota.get("files"),
-          StatusText.bytes(quota.get("bytes")),
-          quota.get("filesFound"),
-          StatusText.bytes(quota.get("bytesFound")),
+          quota.files(),
+          Sizes.format(quota.bytes()),
+          quota.filesFound(),
+          Sizes.format(quota.bytesFound()),
           done);
     }
-    if (!Long.valueOf(0).equals(answer.get("misplaced"))) {
-      out.println(answer.get("misplaced") + " files count for a wrong directory" + done);
+    if (answer.misplaced() != 0) {
+      out.println(answer.misplaced() + " files count for a wrong directory" + done);
     }
-    for (Map<?, ?> host : list(answer, "hosts")) {
-      if (host.get("error") != null) {
-        out.println(host.get("name") + " was not asked: " + host.get("error"));
-      } else if (!Long.valueOf(0).equals(host.get("different"))) {
+    for (QuotaMessages.HostChecked host : answer.hosts()) {
+      if (host.error() != null) {
+        out.println(host.name() + " was not asked: " + host.error());
+      } else if (!host.isRight()) {
         out.println(
-            host.get("different")
+            host.different()
                 + " files of "
-                + host.get("name")
+                + host.name()
                 + " use another amount of memory than counts"
                 + done);
       }
     }
     out.println(
-        answer.get("files")
+        answer.files()
             + " files checked: "
-            + (Boolean.TRUE.equals(answer.get("right")) ? "the quotas are right" : "see above"));
-  }
-
-  private static List<Map<?, ?>> list(Map<String, @Nullable Object> answer, String key) {
-    return answer.get(key) instanceof List<?> list
-        ? list.stream()
-            .<Map<?, ?>>map(one -> one instanceof Map<?, ?> map ? map : Map.of())
-            .toList()
-        : List.of();
+            + (answer.right() ? "the quotas are right" : "see above"));
   }
 }

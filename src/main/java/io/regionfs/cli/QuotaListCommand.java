@@ -1,11 +1,11 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.QuotaMessages;
+import io.regionfs.model.Sizes;
 import io.regionfs.posix.Users;
 import java.io.PrintWriter;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -26,35 +26,34 @@ final class QuotaListCommand implements Callable<Integer> {
   public Integer call() {
     var unused =
         question.ask(
-            Map.of("command", "quota-list"), StatusCommand.DEADLINE, QuotaListCommand::print);
+            ControlCommand.QUOTA_LIST, new ControlCommand.Empty(), QuotaListCommand::print);
     return Main.DONE;
   }
 
-  private static void print(Map<String, @Nullable Object> answer, PrintWriter out) {
-    if (!(answer.get("quotas") instanceof List<?> quotas) || quotas.isEmpty()) {
+  private static void print(QuotaMessages.Quotas answer, PrintWriter out) {
+    if (answer.quotas().isEmpty()) {
       out.println("no quota is set");
       return;
     }
     out.printf(FORM, "memory", "limit", "files", "limit", "of");
-    for (Object one : quotas) {
-      if (one instanceof Map<?, ?> quota) {
-        out.printf(
-            FORM,
-            StatusText.bytes(quota.get("bytes")),
-            quota.get("maxBytes") == null ? "none" : StatusText.bytes(quota.get("maxBytes")),
-            quota.get("files"),
-            quota.get("maxFiles") == null ? "none" : quota.get("maxFiles"),
-            subject(quota));
-      }
+    for (QuotaMessages.Quota quota : answer.quotas()) {
+      out.printf(
+          FORM,
+          Sizes.format(quota.bytes()),
+          quota.maxBytes() == null ? "none" : Sizes.format(quota.maxBytes()),
+          quota.files(),
+          quota.maxFiles() == null ? "none" : quota.maxFiles(),
+          subject(quota));
     }
   }
 
-  static String subject(Map<?, ?> quota) {
-    if (quota.get("user") instanceof Long number) {
+  static String subject(QuotaMessages.Subject quota) {
+    Long number = quota.user();
+    if (number != null) {
       String name = Users.nameOf(number.intValue());
       return "user " + (name == null ? number : name + " (" + number + ")");
     }
-    Object path = quota.get("directory");
-    return path == null ? "a directory that was removed and is still open" : path.toString();
+    String path = quota.directory();
+    return path == null ? "a directory that was removed and is still open" : path;
   }
 }

@@ -1,16 +1,15 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.daemon.ControlClient;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.QuotaMessages;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.Users;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -62,34 +61,30 @@ final class QuotaSetCommand implements Callable<Integer> {
     if (files == null && bytes == null) {
       throw wrong("say what is limited: --bytes SIZE, --files N, or 'none' for either");
     }
-    Map<String, @Nullable Object> request = new LinkedHashMap<>();
-    request.put("command", "quota-set");
-    request.put("maxFiles", files == null ? null : count(files));
-    request.put("maxBytes", bytes == null ? null : size(bytes));
-    if (user != null) {
-      request.put("user", number(user));
-    }
+    Long maxFiles = files == null ? null : count(files);
+    Long maxBytes = bytes == null ? null : size(bytes);
+    Long uid = user == null ? null : number(user);
     MountedPath found = MountedPath.of(directory);
     RunningMounts.Entry node = found.node();
     Path real = found.path();
     if (!Files.isDirectory(real)) {
       throw new CommandException(real + " is not a directory: files have no quota of their own");
     }
-    if (user == null) {
-      request.put("inode", found.inode());
-    } else if (!real.equals(node.mountPoint())) {
+    if (uid != null && !real.equals(node.mountPoint())) {
       throw new CommandException(
           "a user's quota is for the whole filesystem: name the mount, " + node.mountPoint());
     }
-    return report(ControlClient.ask(node, request, StatusCommand.DEADLINE));
+    Long inode = uid == null ? found.inode() : null;
+    QuotaMessages.SetLimits limits = new QuotaMessages.SetLimits(maxFiles, maxBytes, uid, inode);
+    return report(node.control().ask(ControlCommand.QUOTA_SET, limits).unaware());
   }
 
-  private int report(Map<String, @Nullable Object> answer) {
-    if (answer.get("unaware") instanceof List<?> nodes && !nodes.isEmpty() && spec != null) {
+  private int report(List<String> unaware) {
+    if (!unaware.isEmpty() && spec != null) {
       PrintWriter err = spec.commandLine().getErr();
       err.println(
           "the limit is set, but these nodes do not keep to it, as they do not know it: "
-              + String.join(", ", nodes.stream().map(String::valueOf).toList())
+              + String.join(", ", unaware)
               + "; mount again there with this version");
       err.flush();
       return Main.FAILED;

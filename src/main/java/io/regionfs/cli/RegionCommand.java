@@ -1,8 +1,9 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.Json;
-import io.regionfs.daemon.ControlClient;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,97 +42,89 @@ final class RegionCommand implements Callable<Integer> {
       throw new CommandException(file.path() + " is not a file: only files have memory");
     }
     Map<String, @Nullable Object> region =
-        ControlClient.ask(
-            file.node(),
-            Map.of("command", "region", "inode", file.inode()),
-            StatusCommand.DEADLINE);
+        file.node()
+            .control()
+            .askForJson(ControlCommand.REGION, new FileMessages.Describe(file.inode()));
     if (spec != null) {
       PrintWriter out = spec.commandLine().getOut();
       if (json) {
         out.println(Json.write(region));
       } else {
-        print(region, out);
+        print(Json.convert(region, FileMessages.Description.class), out);
       }
       out.flush();
     }
     return Main.DONE;
   }
 
-  private static void printCopies(Map<String, @Nullable Object> region, PrintWriter out) {
-    if (!Long.valueOf(1).equals(region.get("replicas"))) {
+  private static void printCopies(FileMessages.Description region, PrintWriter out) {
+    if (region.replicas() > 1) {
       String copies =
-          StatusText.list(region, "copies").stream()
-              .map(copy -> describe((Map<?, ?>) copy, region))
+          region.copies().stream()
+              .map(copy -> describe(copy, region.size()))
               .collect(Collectors.joining(", "));
       StatusText.line(
           out,
           "copies",
           (copies.isEmpty() ? "none" : copies)
               + "; asked for on "
-              + region.get("replicas")
+              + region.replicas()
               + " hosts with the home");
     }
   }
 
-  private static String describe(Map<?, ?> copy, Map<String, @Nullable Object> region) {
-    return Boolean.TRUE.equals(copy.get("complete"))
-        ? String.valueOf(copy.get("name"))
-        : copy.get("name")
-            + " (being made: "
-            + copy.get("copiedBytes")
-            + " of "
-            + region.get("size")
-            + " bytes)";
+  private static String describe(FileMessages.Backup copy, long size) {
+    return copy.complete()
+        ? copy.name()
+        : copy.name() + " (being made: " + copy.copiedBytes() + " of " + size + " bytes)";
   }
 
-  private void print(Map<String, @Nullable Object> region, PrintWriter out) {
-    Map<?, ?> home = StatusText.map(region, "home");
-    StatusText.line(out, "region", path + " (inode " + region.get("inode") + ")");
+  private void print(FileMessages.Description region, PrintWriter out) {
+    FileMessages.Home home = region.home();
+    StatusText.line(out, "region", path + " (inode " + region.inode() + ")");
     StatusText.line(
         out,
         "home",
-        home.get("id")
+        home.id()
             + " "
-            + home.get("name")
+            + home.name()
             + " at "
-            + home.get("dataAddress")
-            + (Boolean.TRUE.equals(home.get("alive")) ? "" : " (down)"));
+            + home.dataAddress()
+            + (home.alive() ? "" : " (down)"));
     StatusText.line(
         out,
         "fabric",
-        Boolean.TRUE.equals(region.get("local"))
-            ? "local memory; other hosts by " + home.get("fabric")
-            : region.get("fabric") + "; home: " + home.get("fabric"));
-    if (region.containsKey("passedThrough")) {
+        region.local()
+            ? "local memory; other hosts by " + home.fabric()
+            : region.fabric() + "; home: " + home.fabric());
+    if (region.passedThrough() != null) {
       StatusText.line(
           out,
           "at home",
-          Boolean.TRUE.equals(region.get("passedThrough"))
+          region.passedThrough()
               ? "used by the kernel itself (passthrough)"
               : "served by the node");
     }
     StatusText.line(
         out,
         "lifetime",
-        region.containsKey("exporter")
-            ? "that of process " + region.get("exporter") + " at home"
+        region.exporter() != null
+            ? "that of process " + region.exporter() + " at home"
             : "until it is unlinked");
     printCopies(region, out);
-    StatusText.line(out, "size", region.get("size") + " bytes");
-    StatusText.line(out, "memory", region.get("allocatedBytes") + " bytes");
-    if (!region.containsKey("generation")) {
+    StatusText.line(out, "size", region.size() + " bytes");
+    StatusText.line(out, "memory", region.allocatedBytes() + " bytes");
+    if (region.generation() == null) {
       StatusText.line(
           out,
           "exposed",
-          Boolean.TRUE.equals(home.get("alive"))
+          home.alive()
               ? "nothing: it has no memory yet"
               : "not known, as its home is down; size and memory are the last that are known");
       return;
     }
-    StatusText.line(out, "generation", String.valueOf(region.get("generation")));
+    StatusText.line(out, "generation", region.generation());
     StatusText.line(
-        out,
-        "exposed",
-        region.get("exposures") + " pieces, " + region.get("pinnedBytes") + " bytes pinned");
+        out, "exposed", region.exposures() + " pieces, " + region.pinnedBytes() + " bytes pinned");
   }
 }

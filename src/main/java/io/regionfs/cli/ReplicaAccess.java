@@ -1,10 +1,11 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.RpcTransports;
-import io.regionfs.daemon.ControlClient;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.meta.MetadataClient;
@@ -20,7 +21,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -115,13 +115,10 @@ final class ReplicaAccess {
     if (mount == null && running.all().stream().noneMatch(RunningMounts.Entry::isRunning)) {
       throw new CommandException("give --meta, or a mount: no RegionFS is mounted by this user");
     }
-    Map<String, @Nullable Object> reply =
-        ControlClient.ask(
-            StatusCommand.chosen(mount), Map.of("command", "replicas"), StatusCommand.DEADLINE);
+    HostMessages.ServiceAccess reply =
+        StatusCommand.chosen(mount).control().ask(ControlCommand.REPLICAS);
     fabric.adopt(reply);
-    return reply.get("addresses") instanceof List<?> list
-        ? list.stream().map(String::valueOf).map(Addresses::service).toList()
-        : List.of();
+    return reply.addresses().stream().map(Addresses::service).toList();
   }
 
   /** Parses a value of the command line. If it is wrong, this reports a wrong command line. */

@@ -1,11 +1,11 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.tls.Encryption;
 import io.regionfs.cli.doctor.Finding;
 import io.regionfs.cli.doctor.Finding.Verdict;
-import io.regionfs.daemon.ControlClient;
 import io.regionfs.daemon.OpenPorts;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
@@ -70,8 +70,7 @@ final class SecretCheck {
 
   private static boolean isOpen(RunningMounts.Entry node) {
     try {
-      Map<String, @Nullable Object> status =
-          ControlClient.ask(node, Map.of("command", "status"), StatusCommand.DEADLINE);
+      Map<String, @Nullable Object> status = node.control().askForJson(ControlCommand.STATUS);
       return Boolean.TRUE.equals(StatusText.map(status, "node").get("openToAll"));
     } catch (CommandException e) {
       return false; // 'status' says what is wrong with it

@@ -1,16 +1,15 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.Json;
 import io.regionfs.admin.Program;
-import io.regionfs.daemon.ControlClient;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ShellWords;
 import java.io.PrintWriter;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,8 +32,6 @@ import picocli.CommandLine.Spec;
           + "sided and in none of them.%n"
     })
 final class StatusCommand implements Callable<Integer> {
-  static final Duration DEADLINE = Duration.ofSeconds(20);
-
   @Spec private @Nullable CommandSpec spec;
 
   @Option(names = "--json", description = "Print one JSON object.")
@@ -55,8 +52,7 @@ final class StatusCommand implements Callable<Integer> {
       return Main.DONE;
     }
     RunningMounts.Entry node = chosen(directory);
-    Map<String, @Nullable Object> status =
-        ControlClient.ask(node, Map.of("command", "status"), DEADLINE);
+    Map<String, @Nullable Object> status = node.control().askForJson(ControlCommand.STATUS);
     if (spec != null) {
       PrintWriter out = spec.commandLine().getOut();
       if (json) {

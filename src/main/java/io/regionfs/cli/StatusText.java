@@ -1,5 +1,7 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.Json;
 import io.regionfs.daemon.OpenPorts;
 import io.regionfs.model.Sizes;
 import java.io.PrintWriter;
@@ -68,7 +70,10 @@ final class StatusText {
     copies(map(status, "copies"), out);
     FabricText.print(fabric, map(status, "regions"), out);
     line(out, "data calls", calls(map(status, "homeCalls")));
-    List<?> nodes = list(status, "nodes");
+    List<HostMessages.Host> nodes =
+        list(status, "nodes").stream()
+            .map(one -> Json.convert(one, HostMessages.Host.class))
+            .toList();
     if (!nodes.isEmpty()) {
       out.println();
       nodes(nodes, out);
@@ -138,28 +143,24 @@ final class StatusText {
     }
   }
 
-  static void nodes(List<?> nodes, PrintWriter out) {
-    String address =
-        addressColumn(
-            nodes.stream().map(one -> one instanceof Map<?, ?> m ? m.get("rpcAddress") : ""));
+  static void nodes(List<HostMessages.Host> nodes, PrintWriter out) {
+    String address = addressColumn(nodes.stream().map(HostMessages.Host::rpcAddress));
     String form = "%-4s %-16s %-6s %10s %10s %8s  %-9s " + address + " %s%n";
     out.printf(
         form, "node", "name", "state", "lends", "used", "regions", "version", "calls at", "fabric");
-    for (Object element : nodes) {
-      if (element instanceof Map<?, ?> node) {
-        boolean down = !Boolean.TRUE.equals(node.get("alive")); // it reports no numbers
-        out.printf(
-            form,
-            node.get("id"),
-            node.get("name"),
-            down ? "down" : "up",
-            down ? "-" : lends(node),
-            down ? "-" : bytes(node.get("usedBytes")),
-            down ? "-" : node.get("regions"),
-            version(node.get("version")),
-            node.get("rpcAddress"),
-            node.get("fabric"));
-      }
+    for (HostMessages.Host node : nodes) {
+      boolean down = !node.alive(); // it reports no numbers
+      out.printf(
+          form,
+          node.id(),
+          node.name(),
+          down ? "down" : "up",
+          down ? "-" : lends(node),
+          down ? "-" : bytes(node.usedBytes()),
+          down ? "-" : node.regions(),
+          version(node.version()),
+          node.rpcAddress(),
+          node.fabric());
     }
   }
 
@@ -169,13 +170,11 @@ final class StatusText {
     return "%-" + Math.max("255.255.255.255:65535".length(), longest) + "s";
   }
 
-  private static String lends(Map<?, ?> node) {
-    if (Boolean.TRUE.equals(node.get("program"))) {
+  private static String lends(HostMessages.Host node) {
+    if (node.program()) {
       return "program";
     }
-    return Boolean.TRUE.equals(node.get("readOnly"))
-        ? "read-only"
-        : bytes(node.get("capacityBytes"));
+    return node.readOnly() ? "read-only" : bytes(node.capacityBytes());
   }
 
   /** Older programs do not tell their version. */

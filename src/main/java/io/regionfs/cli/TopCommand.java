@@ -1,14 +1,14 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
-import io.regionfs.daemon.ControlClient;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -123,10 +123,8 @@ final class TopCommand implements Callable<Integer> {
   }
 
   private static Map<String, @Nullable Object> ask(RunningMounts.Entry node, long seconds) {
-    Map<String, @Nullable Object> request = new LinkedHashMap<>();
-    request.put("command", "activity");
-    request.put("seconds", seconds);
-    return ControlClient.ask(node, request, StatusCommand.DEADLINE);
+    return node.control()
+        .askForJson(ControlCommand.ACTIVITY, new HostMessages.ActivityRequest(seconds, null));
   }
 
   private void print(RunningMounts.Entry node, double seconds) throws InterruptedException {

@@ -1,8 +1,9 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostDrain;
 import io.regionfs.admin.Program;
-import io.regionfs.daemon.ControlClient;
 import io.regionfs.daemon.state.Checkpointer;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.Discarding;
@@ -130,11 +131,11 @@ final class UmountCommand implements Callable<Integer> {
       throw new CommandException(
           directory + " has no running node, so its files cannot move: mount it again first");
     }
-    Map<String, ?> status =
-        ControlClient.ask(node.get(), Map.of("command", "status"), StatusCommand.DEADLINE);
+    Map<String, ?> status = node.get().control().askForJson(ControlCommand.STATUS);
     String name = String.valueOf(StatusText.map(status, "node").get("name"));
     CommandLine command = Objects.requireNonNull(spec).commandLine();
-    new HostDrain(node.get(), name).run(command.getOut(), command.getErr());
+    new HostDrain(MountedPath.ofDirectory(node.get().mountPoint()).tree(), name)
+        .run(command.getOut(), command.getErr());
   }
 
   /**

@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.daemon.ControlClient;
+import io.regionfs.admin.ControlCommand;
 import io.regionfs.daemon.state.RunningMounts;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,7 +26,7 @@ final class UnmountWarnings {
   static List<String> of(RunningMounts.Entry node, boolean discard) {
     Map<String, @Nullable Object> status;
     try {
-      status = ControlClient.ask(node, Map.of("command", "status"), PATIENCE);
+      status = node.control().askForJson(ControlCommand.STATUS.within(PATIENCE));
     } catch (CommandException e) {
       return List.of(); // it is unmounted without warnings
     }

@@ -1,6 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.MoveMessages;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
@@ -23,8 +24,6 @@ import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.DaemonThreads;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -67,30 +66,11 @@ final class MoveControl {
     this.transport = transport;
   }
 
-  /**
-   * A file to move.
-   *
-   * @param ticket a random number, the same in all requests for this move
-   * @param target the name of the host that gets it; empty: one with free memory. Later requests
-   *     have to name the host that the first answer named
-   * @param from the host whose bytes move, which may be stripes or a copy; 0: the file's home
-   * @param begun the number of the host that an earlier answer named, from where the target has
-   *     begun to take the file; 0: no answer yet
-   */
-  private record Wanted(long inode, long ticket, String target, long from, long begun) {}
-
-  /**
-   * @param request the {@code files}, each a list of inode, ticket and target, and perhaps from
-   *     where, and where it has begun
-   */
-  Map<String, @Nullable Object> move(Map<String, @Nullable Object> request) {
+  MoveMessages.Reports move(MoveMessages.Moves request) {
     List<ClusterNode> lenders = metadata.nodes().stream().filter(ClusterNode::isLender).toList();
     forgetOthers(lenders);
-    List<Map<String, @Nullable Object>> reports = new ArrayList<>();
-    for (Wanted file : files(request.get("files"))) {
-      reports.add(move(file, lenders));
-    }
-    return Map.of("files", reports);
+    return new MoveMessages.Reports(
+        request.files().stream().map(file -> move(file, lenders)).toList());
   }
 
   private void forgetOthers(List<ClusterNode> lenders) {
@@ -104,26 +84,6 @@ final class MoveControl {
     }
   }
 
-  private static List<Wanted> files(@Nullable Object list) {
-    List<Wanted> files = new ArrayList<>();
-    if (list instanceof List<?> pairs) {
-      for (Object pair : pairs) {
-        if (pair instanceof List<?> one
-            && one.size() >= 3
-            && one.get(0) instanceof Long inode
-            && one.get(1) instanceof Long ticket
-            && one.get(2) instanceof String target) {
-          files.add(new Wanted(inode, ticket, target, number(one, 3), number(one, 4)));
-        }
-      }
-    }
-    return files;
-  }
-
-  private static long number(List<?> list, int index) {
-    return list.size() > index && list.get(index) instanceof Long number ? number : 0;
-  }
-
   private static ClusterNode host(String name, List<ClusterNode> lenders) {
     return lenders.stream()
         .filter(node -> node.name().equals(name))
@@ -134,24 +94,24 @@ final class MoveControl {
                     "no host " + name + " lends memory now: see 'regionfs host list'"));
   }
 
-  private Map<String, @Nullable Object> move(Wanted wanted, List<ClusterNode> lenders) {
-    String target = wanted.target;
+  private MoveMessages.Report move(MoveMessages.Move wanted, List<ClusterNode> lenders) {
+    String target = wanted.target();
     try {
-      if (wanted.begun != 0) {
-        TakeOverProgress progress = takeOver(wanted, wanted.begun, host(target, lenders));
+      if (wanted.begun() != 0) {
+        TakeOverProgress progress = takeOver(wanted, wanted.begun(), host(target, lenders));
         if (progress.getErrno() == 0) {
-          return report(target, progress, wanted.begun);
+          return report(target, progress, wanted.begun());
         }
         // Or the target has moved the file, and started again since.
       }
-      Attributes file = metadata.attributes(new InodeId(wanted.inode));
-      NodeId from = wanted.from == 0 ? file.home() : new NodeId((int) wanted.from);
+      Attributes file = metadata.attributes(new InodeId(wanted.inode()));
+      NodeId from = wanted.from() == 0 ? file.home() : new NodeId((int) wanted.from());
       if (file.type() != FileType.FILE || !(hasBytes(from, file) || lacksCopy(file))) {
-        return skipped("gone");
+        return skipped(MoveMessages.Skipped.GONE);
       }
       ClusterNode node = target.isEmpty() ? withRoom(file, from, lenders) : host(target, lenders);
       if (node == null) {
-        return skipped("copy");
+        return skipped(MoveMessages.Skipped.BACKUP_STAYS);
       }
       target = node.name();
       if (from.equals(node.id())) {
@@ -159,8 +119,8 @@ final class MoveControl {
       }
       return report(target, takeOver(wanted, from.value(), node), from.value());
     } catch (FsException e) {
-      return e.errno() == Errno.ENOENT && wanted.from != 0
-          ? skipped("gone")
+      return e.errno() == Errno.ENOENT && wanted.from() != 0
+          ? skipped(MoveMessages.Skipped.GONE)
           : report(target, finished(e.errno().code(), e.detail()), 0);
     }
   }
@@ -174,23 +134,18 @@ final class MoveControl {
     return file.copies().hosts().size() + 1 < file.copies().wanted();
   }
 
-  /**
-   * @param why "gone": the host has nothing of the file; "copy": no other host can take its copy
-   */
-  private static Map<String, @Nullable Object> skipped(String why) {
-    Map<String, @Nullable Object> report = report("", finished(0, ""), 0);
-    report.put("skipped", why);
-    return report;
+  private static MoveMessages.Report skipped(MoveMessages.Skipped why) {
+    return new MoveMessages.Report("", 0, 0, 0, true, "", why);
   }
 
-  private TakeOverProgress takeOver(Wanted wanted, long from, ClusterNode to) {
+  private TakeOverProgress takeOver(MoveMessages.Move wanted, long from, ClusterNode to) {
     TakeOver ask =
         TakeOver.newBuilder()
             .setFrom((int) from)
-            .setTicket(wanted.ticket)
+            .setTicket(wanted.ticket())
             .setThrottled(busy.get())
             .build();
-    HomeCall call = HomeCall.newBuilder().setInode(wanted.inode).setTakeOver(ask).build();
+    HomeCall call = HomeCall.newBuilder().setInode(wanted.inode()).setTakeOver(ask).build();
     return call(to, call).getTakeOver();
   }
 
@@ -240,14 +195,14 @@ final class MoveControl {
   }
 
   /** Has a host take no new files, or take them again. Names some that it has. */
-  Map<String, @Nullable Object> drain(Map<String, @Nullable Object> request) {
-    String name = String.valueOf(request.get("host"));
+  MoveMessages.Draining drain(MoveMessages.Drain request) {
+    String name = request.host();
     for (ClusterNode node : metadata.nodes()) {
       if (node.name().equals(name) && node.alive()) {
-        boolean drains = !Boolean.FALSE.equals(request.get("drains"));
-        HomeReply reply = call(node, HomeCall.newBuilder().setTakeNoFiles(drains).build());
-        return Map.of(
-            "id", (long) node.id().value(), "remaining", reply.getRemaining().getInodesList());
+
+        HomeReply reply =
+            call(node, HomeCall.newBuilder().setTakeNoFiles(request.drains()).build());
+        return new MoveMessages.Draining(node.id().value(), reply.getRemaining().getInodesList());
       }
     }
     throw new CommandException("no host " + name + " is up: see 'regionfs host list'");
@@ -270,15 +225,16 @@ final class MoveControl {
     }
   }
 
-  private static Map<String, @Nullable Object> report(
+  private static MoveMessages.Report report(
       String target, TakeOverProgressOrBuilder progress, long from) {
-    Map<String, @Nullable Object> report = new LinkedHashMap<>();
-    report.put("to", target);
-    report.put("from", from);
-    report.put("copied", progress.getCopied());
-    report.put("size", progress.getSize());
-    report.put("finished", progress.getFinished());
-    report.put("error", progress.getErrno() == 0 ? "" : progress.getDetail());
-    return report;
+    String error = progress.getErrno() == 0 ? "" : progress.getDetail();
+    return new MoveMessages.Report(
+        target,
+        from,
+        progress.getCopied(),
+        progress.getSize(),
+        progress.getFinished(),
+        error,
+        null);
   }
 }

@@ -3,6 +3,7 @@ package io.regionfs.daemon;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlServer;
 import io.regionfs.admin.Program;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
@@ -329,7 +330,7 @@ public final class Node implements ServingProcess {
             new MoveControl(ofCommands, transport, activity::readsAndWrites),
             replicas,
             options);
-    lifetimes.add("control", new ControlServer(entry.controlSocket(), commands));
+    lifetimes.add("control", new ControlServer(entry.controlSocket(), commands.handlers()));
     lifetimes.add("entry", () -> running.remove(entry));
     running.add(entry);
     LOG.info(

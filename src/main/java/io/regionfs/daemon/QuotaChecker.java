@@ -1,6 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.QuotaMessages;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.QuotaReport;
@@ -15,11 +16,7 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Has the metadata service and all homes check what counts for quotas.
@@ -30,46 +27,36 @@ record QuotaChecker(MetadataClient metadata, RpcTransport transport) {
   /** Enough for a home with millions of files. */
   private static final Duration DEADLINE = Duration.ofMinutes(2);
 
-  Map<String, @Nullable Object> check(boolean repair) {
-    List<Map<String, @Nullable Object>> hosts = new ArrayList<>();
-    boolean right = true;
-    for (ClusterNode node : metadata.nodes()) {
-      if (node.alive() && !node.readOnly()) { // a read-only host lends no memory
-        Map<String, @Nullable Object> host = ask(node, repair);
-        hosts.add(host);
-        right &=
-            host.get("error") == null && (repair || Long.valueOf(0).equals(host.get("different")));
-      }
-    }
+  QuotaMessages.Checked check(boolean repair) {
+    List<QuotaMessages.HostChecked> hosts =
+        metadata.nodes().stream()
+            .filter(node -> node.alive() && !node.readOnly()) // a read-only host lends no memory
+            .map(node -> ask(node, repair))
+            .toList();
+    boolean right = hosts.stream().allMatch(host -> repair ? host.error() == null : host.isRight());
     QuotasChecked checked = metadata.checkQuotas(repair);
-    Map<String, @Nullable Object> answer = new LinkedHashMap<>();
-    answer.put("files", checked.getInodes());
-    answer.put("misplaced", checked.getMisplaced());
-    answer.put("differences", checked.getDifferencesList().stream().map(this::describe).toList());
-    answer.put("hosts", hosts);
     boolean same = checked.getMisplaced() == 0 && checked.getDifferencesCount() == 0;
-    answer.put("right", right && (same || repair));
-    return answer;
+    return new QuotaMessages.Checked(
+        checked.getInodes(),
+        checked.getMisplaced(),
+        checked.getDifferencesList().stream().map(QuotaChecker::describe).toList(),
+        hosts,
+        right && (same || repair));
   }
 
-  private Map<String, @Nullable Object> describe(QuotaDifference difference) {
-    Map<String, @Nullable Object> one = new LinkedHashMap<>();
+  private static QuotaMessages.Difference describe(QuotaDifference difference) {
     QuotaReport.Use use = QuotaReport.use(difference.getQuota());
-    if (use.directory() == 0) {
-      one.put("user", Integer.toUnsignedLong(use.user()));
-    } else {
-      one.put("directory", "directory " + use.directory());
-    }
-    one.put("files", use.files());
-    one.put("bytes", use.bytes());
-    one.put("filesFound", difference.getInodes());
-    one.put("bytesFound", difference.getBytes());
-    return one;
+    boolean ofUser = use.directory() == 0;
+    return new QuotaMessages.Difference(
+        ofUser ? Integer.toUnsignedLong(use.user()) : null,
+        ofUser ? null : "directory " + use.directory(),
+        use.files(),
+        use.bytes(),
+        difference.getInodes(),
+        difference.getBytes());
   }
 
-  private Map<String, @Nullable Object> ask(ClusterNode node, boolean repair) {
-    Map<String, @Nullable Object> host = new LinkedHashMap<>();
-    host.put("name", node.name());
+  private QuotaMessages.HostChecked ask(ClusterNode node, boolean repair) {
     Request request =
         Request.newBuilder()
             .setClientId(1)
@@ -80,17 +67,16 @@ record QuotaChecker(MetadataClient metadata, RpcTransport transport) {
     try (RpcClient client = transport.client(node.rpc())) {
       Reply reply = client.call(request, DEADLINE);
       if (reply.getErrno() != 0) {
-        host.put("error", reply.getDetail());
-      } else {
-        AllowancesChecked checked = reply.getHome().getAllowancesChecked();
-        host.put("files", checked.getFiles());
-        host.put("different", checked.getDifferent());
+        return new QuotaMessages.HostChecked(node.name(), null, null, reply.getDetail());
       }
+      AllowancesChecked checked = reply.getHome().getAllowancesChecked();
+      return new QuotaMessages.HostChecked(
+          node.name(), checked.getFiles(), checked.getDifferent(), null);
     } catch (RpcException e) {
-      host.put("error", "it does not answer: " + e.getMessage());
+      return new QuotaMessages.HostChecked(
+          node.name(), null, null, "it does not answer: " + e.getMessage());
     } catch (InterruptedException e) {
       throw new CommandException("the node is being unmounted", e);
     }
-    return host;
   }
 }

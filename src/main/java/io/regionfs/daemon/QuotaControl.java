@@ -1,16 +1,14 @@
 package io.regionfs.daemon;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.QuotaMessages;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.QuotaLimits;
 import io.regionfs.meta.QuotaReport;
 import io.regionfs.model.InodeId;
 import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Answers the commands about quotas that a user of this host sends to its node.
@@ -24,39 +22,33 @@ record QuotaControl(MetadataClient metadata, RpcTransport transport, String moun
 
   private static final long PAUSE_MILLIS = 100;
 
-  Map<String, @Nullable Object> list() {
-    return Map.of("quotas", metadata.quotas().quotas().stream().map(this::describe).toList());
+  QuotaMessages.Quotas list() {
+    return new QuotaMessages.Quotas(
+        metadata.quotas().quotas().stream().map(this::describe).toList());
   }
 
-  Map<String, @Nullable Object> check(boolean repair) {
-    return new QuotaChecker(metadata, transport).check(repair);
+  QuotaMessages.Checked check(QuotaMessages.Check request) {
+    return new QuotaChecker(metadata, transport).check(request.repair());
   }
 
-  private Map<String, @Nullable Object> describe(QuotaReport.Use use) {
-    Map<String, @Nullable Object> quota = new LinkedHashMap<>();
-    if (use.directory() == 0) {
-      quota.put("user", Integer.toUnsignedLong(use.user()));
-    } else {
-      quota.put("directory", use.path().isEmpty() ? null : path(use.path()));
-    }
-    quota.put("files", use.files());
-    quota.put("maxFiles", use.maxFiles() == 0 ? null : use.maxFiles());
-    quota.put("bytes", use.bytes());
-    quota.put("maxBytes", use.maxBytes() == 0 ? null : use.maxBytes());
-    return quota;
+  private QuotaMessages.Quota describe(QuotaReport.Use use) {
+    boolean ofUser = use.directory() == 0;
+    return new QuotaMessages.Quota(
+        ofUser ? Integer.toUnsignedLong(use.user()) : null,
+        ofUser || use.path().isEmpty() ? null : path(use.path()),
+        use.files(),
+        use.maxFiles() == 0 ? null : use.maxFiles(),
+        use.bytes(),
+        use.maxBytes() == 0 ? null : use.maxBytes());
   }
 
   private String path(String belowMount) {
     return belowMount.equals("/") ? mountPoint : mountPoint + belowMount;
   }
 
-  /**
-   * Sets limits. The answer names the nodes that would have to know and do not. They run an earlier
-   * version, or their calls to the service are delayed.
-   */
-  Map<String, @Nullable Object> set(Map<String, @Nullable Object> request) {
-    Long user = number(request, "user");
-    Long inode = number(request, "inode");
+  QuotaMessages.LimitsSet set(QuotaMessages.SetLimits request) {
+    Long user = request.user();
+    Long inode = request.inode();
     if ((user == null) == (inode == null)) {
       throw new CommandException("either a directory or a user is needed");
     }
@@ -64,18 +56,10 @@ record QuotaControl(MetadataClient metadata, RpcTransport transport, String moun
         new QuotaLimits(
             inode == null ? null : new InodeId(inode),
             user == null ? 0 : user.intValue(),
-            number(request, "maxFiles"),
-            number(request, "maxBytes")));
-    boolean needsNodes = user != null || request.get("maxBytes") != null;
-    return Map.of("unaware", needsNodes ? awaitNodes() : List.of());
-  }
-
-  private static @Nullable Long number(Map<String, @Nullable Object> request, String key) {
-    Object value = request.get(key);
-    if (value == null || value instanceof Long) {
-      return (Long) value;
-    }
-    throw new CommandException(key + " is no number: " + value);
+            request.maxFiles(),
+            request.maxBytes()));
+    boolean needsNodes = user != null || request.maxBytes() != null;
+    return new QuotaMessages.LimitsSet(needsNodes ? awaitNodes() : List.of());
   }
 
   private List<String> awaitNodes() {

@@ -1,6 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.FileMessages;
 import io.regionfs.client.Addresses;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Export;
@@ -19,10 +20,7 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,84 +31,51 @@ import org.jspecify.annotations.Nullable;
 record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, String fabric) {
   private static final Duration DEADLINE = Duration.ofSeconds(5);
 
-  /**
-   * @param inode the value from the request, not checked yet
-   */
-  Map<String, @Nullable Object> report(@Nullable Object inode) {
-    if (!(inode instanceof Long number)) {
-      throw new CommandException("an inode number is missing");
-    }
-    Attributes attributes = metadata.attributes(new InodeId(number));
+  FileMessages.Description report(FileMessages.Describe request) {
+    InodeId inode = new InodeId(request.inode());
+    Attributes attributes = metadata.attributes(inode);
     ClusterNode home = metadata.node(attributes.home());
-    Map<String, @Nullable Object> report = new LinkedHashMap<>();
-    report.put("inode", number);
-    Map<String, @Nullable Object> where = new LinkedHashMap<>();
-    where.put("id", home.id().value());
-    where.put("name", home.name());
-    where.put("alive", home.alive());
-    where.put("dataAddress", Addresses.text(home.data()));
-    where.put("fabric", home.fabric());
-    report.put("home", where);
     boolean local = home.id().equals(self);
-    report.put("local", local);
-    report.put("fabric", local ? "local" : fabric);
-    report.put("size", attributes.size());
-    report.put("allocatedBytes", attributes.allocatedBytes());
-    Export export = metadata.export(new InodeId(number));
-    report.put("lifetime", export == null ? "file" : "owner");
-    if (export != null) {
-      report.put("exporter", export.exporter().pid());
-    }
-    RegionReport atHome = home.alive() ? ask(home, number) : null;
-    if (atHome != null) {
-      report.put("size", atHome.getSize());
-      report.put("allocatedBytes", atHome.getAllocatedBytes());
-      report.put("generation", Long.toHexString(atHome.getGeneration()));
-      report.put("exposures", atHome.getExposures());
-      report.put("pinnedBytes", atHome.getPinnedBytes());
-      report.put("passedThrough", atHome.getDirect());
-    }
-    report.put("replicas", attributes.copies().wanted());
-    report.put("copies", atHome == null ? List.of() : copies(atHome));
-    return report;
+    Export export = metadata.export(inode);
+    RegionReport atHome = home.alive() ? ask(home, request.inode()) : null;
+    return new FileMessages.Description(
+        request.inode(),
+        new FileMessages.Home(
+            home.id().value(),
+            home.name(),
+            home.alive(),
+            Addresses.text(home.data()),
+            home.fabric()),
+        local,
+        local ? "local" : fabric,
+        atHome == null ? attributes.size() : atHome.getSize(),
+        atHome == null ? attributes.allocatedBytes() : atHome.getAllocatedBytes(),
+        export == null ? "file" : "owner",
+        export == null ? null : (long) export.exporter().pid(),
+        atHome == null ? null : Long.toHexString(atHome.getGeneration()),
+        atHome == null ? null : (long) atHome.getExposures(),
+        atHome == null ? null : atHome.getPinnedBytes(),
+        atHome == null ? null : atHome.getDirect(),
+        attributes.layout().wanted(),
+        atHome == null ? List.of() : atHome.getCopiesList().stream().map(this::backup).toList());
   }
 
-  private List<Map<String, @Nullable Object>> copies(RegionReport atHome) {
-    List<Map<String, @Nullable Object>> copies = new ArrayList<>();
-    for (CopyReport one : atHome.getCopiesList()) {
-      Map<String, @Nullable Object> copy = new LinkedHashMap<>();
-      copy.put("id", one.getNode());
-      copy.put("name", metadata.node(new NodeId(one.getNode())).name());
-      copy.put("complete", one.getComplete());
-      copy.put("copiedBytes", one.getCopied());
-      copies.add(copy);
-    }
-    return copies;
+  private FileMessages.Backup backup(CopyReport copy) {
+    String name = metadata.node(new NodeId(copy.getNode())).name();
+    return new FileMessages.Backup(copy.getNode(), name, copy.getComplete(), copy.getCopied());
   }
 
-  /**
-   * Has a file's home compare its copies.
-   *
-   * @param request the {@code inode}, and where to go {@code on}
-   */
-  Map<String, @Nullable Object> checkCopies(Map<String, @Nullable Object> request) {
-    if (!(request.get("inode") instanceof Long inode) || !(request.get("on") instanceof Long on)) {
-      throw new CommandException("an inode number or an offset is missing");
-    }
+  FileMessages.Compared checkCopies(FileMessages.Compare request) {
+    long inode = request.inode();
     Attributes file = metadata.attributes(new InodeId(inode));
     ClusterNode home = metadata.node(file.home());
-    Reply reply = call(home, HomeCall.newBuilder().setInode(inode).setCheckCopies(on));
+    Reply reply = call(home, HomeCall.newBuilder().setInode(inode).setCheckCopies(request.on()));
     if (reply.getErrno() != 0) {
       throw new CommandException(home.name() + " cannot compare it: " + reply.getDetail());
     }
     CopiesChecked checked = reply.getHome().getCopiesChecked();
-    return Map.of(
-        "on",
-        checked.getNext(),
-        "missing",
-        (long) Math.max(0, file.copies().wanted() - 1 - checked.getComplete()),
-        "different",
-        (long) checked.getDifferent());
+    int missing = Math.max(0, file.layout().wanted() - 1 - checked.getComplete());
+    return new FileMessages.Compared(checked.getNext(), missing, checked.getDifferent());
   }
 
   /** Null if the home does not have the region yet, because nothing was written to it. */

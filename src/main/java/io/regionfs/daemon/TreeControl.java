@@ -1,13 +1,15 @@
 package io.regionfs.daemon;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.FileMessages;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.monitor.MetadataReport;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
@@ -22,8 +24,6 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,10 +42,10 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
    * Lists directories in their order, until the answer is long enough. Directories that are gone
    * count as empty. Names are bytes as ISO 8859-1.
    */
-  Map<String, @Nullable Object> list(Map<String, @Nullable Object> request) {
-    List<Long> directories = numbers(request.get("directories"));
-    long after = request.get("after") instanceof Long cookie ? cookie : 0;
-    List<List<Object>> entries = new ArrayList<>();
+  FileMessages.Listing list(FileMessages.ListDirectories request) {
+    List<Long> directories = request.directories();
+    long after = request.after();
+    List<FileMessages.Entry> entries = new ArrayList<>();
     int done = 0;
     while (done < directories.size() && entries.size() < ENTRIES) {
       DirectoryPage page = page(new InodeId(directories.get(done)), after);
@@ -58,7 +58,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
         after = 0;
       }
     }
-    return Map.of("entries", entries, "done", done, "after", after);
+    return new FileMessages.Listing(entries, done, after);
   }
 
   private DirectoryPage page(InodeId directory, long after) {
@@ -72,9 +72,9 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
     }
   }
 
-  private static List<Object> describe(int directory, DirectoryEntry entry) {
+  private static FileMessages.Entry describe(int directory, DirectoryEntry entry) {
     Attributes attributes = entry.getAttributes();
-    return List.of(
+    return new FileMessages.Entry(
         directory,
         entry.getName().toString(StandardCharsets.ISO_8859_1),
         entry.getInode(),
@@ -85,26 +85,22 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
         attributes.getAllocatedBytes(),
         attributes.getLinks(),
         Math.max(1, attributes.getReplicas()),
-        attributes.getStripeHostsList(),
-        attributes.getCopiesList(),
+        hosts(attributes.getStripeHostsList()),
+        hosts(attributes.getCopiesList()),
         attributes.getAtHome());
   }
 
   /** Asks a host which of these files it has lost. If it does not answer, it is away. */
-  Map<String, @Nullable Object> missing(Map<String, @Nullable Object> request) {
-    if (!(request.get("home") instanceof Long number)) {
-      throw new CommandException("a home is missing");
-    }
-    ClusterNode home = metadata.node(new NodeId(number.intValue()));
-    List<Long> files = numbers(request.get("inodes"));
+  FileMessages.Missing missing(FileMessages.FindMissing request) {
+    ClusterNode home = metadata.node(new NodeId((int) request.home()));
     if (!home.alive()) {
-      return Map.of("missing", List.of(), "away", home.name());
+      return new FileMessages.Missing(List.of(), home.name());
     }
     try (RpcClient client = transport.client(home.rpc())) {
-      return Map.of("missing", lost(client, home, files));
+      return new FileMessages.Missing(lost(client, home, request.inodes()), null);
     } catch (RpcException e) {
       LOG.debug("{} does not answer", home.name(), e);
-      return Map.of("missing", List.of(), "away", home.name());
+      return new FileMessages.Missing(List.of(), home.name());
     } catch (InterruptedException e) {
       throw new CommandException("the node is being unmounted", e);
     }
@@ -158,14 +154,13 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
     return reply.getHome().getMissing().getInodesList();
   }
 
-  /** All hosts, also those that are away. */
-  Map<String, @Nullable Object> hosts() {
-    return Map.of("hosts", metadata.nodes().stream().map(MetadataReport::node).toList());
+  HostMessages.Hosts hosts() {
+    return new HostMessages.Hosts(metadata.nodes().stream().map(HostMessages.Host::of).toList());
   }
 
   /** Forgets a host that has ended. */
-  Map<String, @Nullable Object> forget(Map<String, @Nullable Object> request) {
-    String name = String.valueOf(request.get("name"));
+  ControlCommand.Empty forget(HostMessages.Forget request) {
+    String name = request.name();
     List<ClusterNode> named =
         metadata.nodes().stream().filter(node -> node.name().equals(name)).toList();
     if (named.isEmpty()) {
@@ -178,7 +173,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
         throw new CommandException(name + " stays: " + e.detail() + cure(e.errno(), node), e);
       }
     }
-    return Map.of();
+    return new ControlCommand.Empty();
   }
 
   private static String cure(Errno errno, ClusterNode node) {
@@ -190,11 +185,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
     };
   }
 
-  private static List<Long> numbers(@Nullable Object list) {
-    if (!(list instanceof List<?> values)
-        || !values.stream().allMatch(value -> value instanceof Long)) {
-      throw new CommandException("a list of numbers is missing");
-    }
-    return values.stream().map(Long.class::cast).toList();
+  private static List<Long> hosts(List<Integer> numbers) {
+    return numbers.stream().map(Integer::longValue).toList();
   }
 }

@@ -1,6 +1,7 @@
 package io.regionfs.monitor;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.client.Addresses;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.NodeId;
@@ -59,18 +60,13 @@ public final class ActivityReport implements AutoCloseable {
     return service;
   }
 
-  /**
-   * Asks all living nodes.
-   *
-   * @param request may say over how many {@code seconds} rates are averaged, and how many {@code
-   *     files} are wanted
-   */
-  public Map<String, @Nullable Object> now(Map<String, ? extends @Nullable Object> request) {
-    int files = number(request, "files", 20);
+  /** Asks all living nodes. */
+  public Map<String, @Nullable Object> now(HostMessages.ActivityRequest request) {
+    int files = number(request.files(), 20);
     List<ClusterActivity.Host> hosts =
         ask(
             ActivityQuery.newBuilder()
-                .setSeconds(number(request, "seconds", 1))
+                .setSeconds(number(request.seconds(), 1))
                 .setMostFiles(files)
                 .build());
     Map<String, @Nullable Object> service = metadata.get();
@@ -141,12 +137,8 @@ public final class ActivityReport implements AutoCloseable {
     return cluster.ask(peers.nodes(), query);
   }
 
-  private static int number(
-      Map<String, ? extends @Nullable Object> request, String key, int without) {
-    Object value = request.get(key);
-    return value instanceof Number number
-        ? (int) Math.max(0, Math.min(Integer.MAX_VALUE, number.longValue()))
-        : without;
+  private static int number(@Nullable Long value, int without) {
+    return value == null ? without : (int) Math.max(0, Math.min(Integer.MAX_VALUE, value));
   }
 
   private static Map<String, @Nullable Object> host(ClusterActivity.Host host) {

@@ -1,8 +1,8 @@
 package io.regionfs.monitor;
 
+import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.client.Addresses;
-import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.AdministrationReply;
@@ -47,7 +47,7 @@ public final class MetadataReport {
     try {
       Metadata.ServiceReport service = impatient.service();
       Metadata.Space space = impatient.space();
-      status.put("nodes", impatient.nodes().stream().map(MetadataReport::node).toList());
+      status.put("nodes", impatient.nodes().stream().map(HostMessages.Host::of).toList());
       capacity.put("clusterBytes", space.capacityBytes());
       capacity.put("clusterUsedBytes", space.usedBytes());
       metadata.put("reachable", true);
@@ -90,22 +90,5 @@ public final class MetadataReport {
     metadata.put("term", term);
     metadata.put("replicas", list);
     metadata.put("trouble", String.join("; ", trouble));
-  }
-
-  public static Map<String, @Nullable Object> node(ClusterNode member) {
-    Map<String, @Nullable Object> node = new LinkedHashMap<>();
-    node.put("id", member.id().value());
-    node.put("name", member.name());
-    node.put("alive", member.alive());
-    node.put("rpcAddress", Addresses.text(member.rpc()));
-    node.put("dataAddress", Addresses.text(member.data()));
-    node.put("capacityBytes", member.capacityBytes());
-    node.put("usedBytes", member.usedBytes());
-    node.put("regions", member.regions());
-    node.put("fabric", member.fabric());
-    node.put("readOnly", member.readOnly());
-    node.put("program", member.program());
-    node.put("version", member.version());
-    return node;
   }
 }

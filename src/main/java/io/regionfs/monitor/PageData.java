@@ -1,5 +1,6 @@
 package io.regionfs.monitor;
 
+import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
 import io.regionfs.monitor.activity.ClusterHistory;
 import io.regionfs.proto.ActivitySample;
@@ -27,7 +28,7 @@ public final class PageData implements WebPage.Source, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PageData.class);
   private static final Duration FRESH = Duration.ofSeconds(1);
   private static final long PERIOD_SECONDS = 10;
-  private static final int FILES = 20;
+  private static final long FILES = 20;
   private static final long AVERAGED_SECONDS = 5;
 
   private final ActivityReport report;
@@ -43,7 +44,7 @@ public final class PageData implements WebPage.Source, AutoCloseable {
     this.report = report;
     this.now =
         new RenewedValue<>(
-            () -> Json.write(report.now(Map.of("seconds", AVERAGED_SECONDS, "files", FILES))),
+            () -> Json.write(report.now(new HostMessages.ActivityRequest(AVERAGED_SECONDS, FILES))),
             FRESH,
             System::nanoTime,
             task -> DaemonThreads.start(task, "page-ask"));

@@ -2,7 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.daemon.ControlClient;
+import io.regionfs.admin.ControlCommand;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
@@ -131,8 +131,7 @@ final class ClusterFixture implements AutoCloseable {
   /** As 'regionfs status' has it, without starting one. */
   Map<?, ?> status(int host) {
     RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
-    return ControlClient.ask(
-        StatusCommand.at(running, mnt(host)), Map.of("command", "status"), StatusCommand.DEADLINE);
+    return StatusCommand.at(running, mnt(host)).control().askForJson(ControlCommand.STATUS);
   }
 
   /** A counter in a part of a host's status. */

@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.admin.HostMessages;
 import io.regionfs.auth.Secrets;
 import io.regionfs.verbs.device.DeviceName;
 import io.regionfs.verbs.disni.FabricRequest;
@@ -12,7 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.Map;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
@@ -70,8 +71,8 @@ class FabricOptionsTest {
   @Test
   void aMountIsAskedWithItsSecretUnlessAnotherIsGiven() throws IOException {
     Path ofMount = Secrets.file();
-    Map<String, ?> mount =
-        Map.of("fabric", "SOFT", "secretFile", ofMount.toString(), "encrypts", true);
+    HostMessages.ServiceAccess mount =
+        new HostMessages.ServiceAccess(List.of(), ofMount.toString(), true, "SOFT", null);
     FabricOptions plain = new FabricOptions();
     plain.adopt(mount);
     assertThat(plain.secretFile()).isEqualTo(ofMount);

@@ -3,7 +3,7 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.daemon.ControlClient;
+import io.regionfs.admin.ControlCommand;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LentDirectory;
@@ -77,7 +77,7 @@ final class MountFixture implements AutoCloseable {
 
   /** As 'regionfs status' has it, without starting one. */
   Map<?, ?> status(Path mountPoint) {
-    return ControlClient.ask(node(mountPoint), Map.of("command", "status"), StatusCommand.DEADLINE);
+    return node(mountPoint).control().askForJson(ControlCommand.STATUS);
   }
 
   static void kill(RunningMounts.Entry node) throws InterruptedException {

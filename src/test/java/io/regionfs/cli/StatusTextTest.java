@@ -2,15 +2,16 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.admin.HostMessages;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class StatusTextTest {
-  private static Map<String, Object> node(String address) {
-    return Map.of("id", 1, "name", "a", "rpcAddress", address, "fabric", "soft");
+  private static HostMessages.Host node(String address) {
+    return new HostMessages.Host(
+        1, "a", false, address, address, 0, 0, 0, "soft", false, false, "");
   }
 
   @Test

@@ -2,11 +2,11 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.admin.FileMessages;
+import io.regionfs.admin.TreeWalk;
 import io.regionfs.proto.FileType;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class UnreadableFilesTest {
@@ -21,10 +21,9 @@ class UnreadableFilesTest {
           one -> found.add((one.file().path() + ": " + one.health() + " " + one.host()).strip()));
   private long inode;
 
-  private static Map<String, @Nullable Object> missing(long host, List<Long> inodes) {
-    return host == DOWN
-        ? Map.of("missing", List.of(), "away", "c")
-        : Map.of("missing", host == EMPTIED ? inodes : List.of());
+  private static FileMessages.Missing missing(FileMessages.FindMissing asked) {
+    return new FileMessages.Missing(
+        asked.home() == EMPTIED ? asked.inodes() : List.of(), asked.home() == DOWN ? "c" : null);
   }
 
   private void file(String path, long size, boolean unsettled, long home, Long... copies) {
@@ -32,17 +31,20 @@ class UnreadableFilesTest {
     files.consider(
         new TreeWalk.Found(
             path,
-            ++inode,
-            type,
-            0,
-            home,
-            size,
-            0,
-            1,
-            copies.length + 1,
-            List.of(),
-            List.of(copies),
-            unsettled));
+            new FileMessages.Entry(
+                0,
+                path,
+                ++inode,
+                type,
+                0,
+                home,
+                size,
+                0,
+                1,
+                copies.length + 1,
+                List.of(),
+                List.of(copies),
+                unsettled)));
   }
 
   @Test

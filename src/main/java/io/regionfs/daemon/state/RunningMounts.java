@@ -1,6 +1,7 @@
 package io.regionfs.daemon.state;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlClient;
 import io.regionfs.posix.Processes;
 import java.io.IOException;
 import java.io.Reader;
@@ -49,6 +50,10 @@ public final class RunningMounts {
       Path controlSocket,
       boolean ownsCluster,
       long lentBytes) {
+    public ControlClient control() {
+      return new ControlClient(controlSocket, pid, mountPoint, stateDirectory);
+    }
+
     public boolean isRunning() {
       return Processes.isRunning(pid, start);
     }

@@ -1,19 +1,16 @@
-package io.regionfs.cli;
+package io.regionfs.admin;
 
-import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.model.Sizes;
 import io.regionfs.posix.Processes;
 import java.io.PrintWriter;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
 /** Moves files to other hosts, many at a time, and shows on a terminal how far it is. */
-final class FileMover {
+public final class FileMover {
   /** How many files are on their way at a time. */
   private static final int TOGETHER = 64;
 
@@ -21,19 +18,19 @@ final class FileMover {
   private static final long LONGEST_PAUSE_MILLIS = 200;
   private static final long SHOWN_MILLIS = 500;
 
-  /** For each answer. The node waits that long for the new homes and the metadata service. */
-  private static final Duration DEADLINE = Duration.ofSeconds(60);
-
-  private final RunningMounts.Entry node;
+  private final ControlClient node;
   private final PrintWriter err;
   private final boolean shows = Processes.isErrorTerminal();
   private final List<Move> moves = new ArrayList<>();
   private long shownAt = System.nanoTime();
-  private final List<String> failures = new ArrayList<>();
+  private final List<Failure> failures = new ArrayList<>();
   private long finishedAt = System.nanoTime();
   private long files;
   private long bytes;
   private long copiesLeft;
+
+  /** A file that did not move. */
+  record Failure(String path, long inode, String cause) {}
 
   /** A file on its way. */
   private static final class Move {
@@ -63,15 +60,15 @@ final class FileMover {
       return (long) (taken * Math.min(1, (size - copied) / (2.0 * copied)));
     }
 
-    private List<Object> request() {
-      return List.of(inode, ticket, target, from, begun);
+    private MoveMessages.Move request() {
+      return new MoveMessages.Move(inode, ticket, target, from, begun);
     }
   }
 
   /**
    * @param err where failures are printed, and the progress if it is a terminal
    */
-  FileMover(RunningMounts.Entry node, PrintWriter err) {
+  public FileMover(ControlClient node, PrintWriter err) {
     this.node = node;
     this.err = err;
   }
@@ -82,7 +79,7 @@ final class FileMover {
    * @param path for people
    * @param target the name of the host that gets it; empty: one with free memory
    */
-  void move(String path, long inode, String target) {
+  public void move(String path, long inode, String target) {
     move(path, inode, target, 0);
   }
 
@@ -90,15 +87,27 @@ final class FileMover {
    * @param from the number of the host whose bytes move, which may be stripes or a copy; 0: the
    *     file's home
    */
-  void move(String path, long inode, String target, long from) {
+  public void move(String path, long inode, String target, long from) {
     moves.add(new Move(path, inode, target, from));
     while (moves.size() >= TOGETHER) {
       step();
     }
   }
 
+  /** Moves what a walk has found, if it is a file. */
+  public void move(TreeWalk.Found found, String target, long from) {
+    if (found.entry().isFile()) {
+      move(found.shownPath(), found.entry().inode(), target, from);
+    }
+  }
+
+  /** Describes an amount of files for people. */
+  public static String summary(long files, long bytes) {
+    return files + (files == 1 ? " file" : " files") + " with " + Sizes.format(bytes);
+  }
+
   /** Returns when all files have moved or failed. */
-  void finish() {
+  public void finish() {
     while (!moves.isEmpty()) {
       step();
     }
@@ -108,11 +117,11 @@ final class FileMover {
     }
   }
 
-  long files() {
+  public long files() {
     return files;
   }
 
-  long bytes() {
+  public long bytes() {
     return bytes;
   }
 
@@ -121,38 +130,33 @@ final class FileMover {
     return copiesLeft;
   }
 
-  long failed() {
+  public long failed() {
     return failures.size();
   }
 
-  /** A line for each file that did not move: its path and the cause. */
-  List<String> failures() {
+  List<Failure> failures() {
     return failures;
   }
 
-  void printFailures() {
-    failures.forEach(err::println);
+  public void printFailures() {
+    failures.forEach(failure -> err.println(failure.path + ": " + failure.cause));
     err.flush();
   }
 
   private void step() {
-    List<List<Object>> asked = moves.stream().map(Move::request).toList();
-    Map<String, ?> answer =
-        ControlClient.ask(node, Map.of("command", "move", "files", asked), DEADLINE);
+    MoveMessages.Moves asked = new MoveMessages.Moves(moves.stream().map(Move::request).toList());
     Iterator<Move> left = moves.iterator();
     int finished = 0;
-    for (Object one : StatusText.list(answer, "files")) {
+    for (MoveMessages.Report report : node.ask(ControlCommand.MOVE, asked).files()) {
       Move move = left.next();
-      if (one instanceof Map<?, ?> report) {
-        move.target = String.valueOf(report.get("to"));
-        move.begun = StatusText.number(report, "from");
-        move.copied = StatusText.number(report, "copied");
-        move.size = StatusText.number(report, "size");
-        if (Boolean.TRUE.equals(report.get("finished"))) {
-          finish(move, report);
-          left.remove();
-          finished++;
-        }
+      move.target = report.to();
+      move.begun = report.from();
+      move.copied = report.copied();
+      move.size = report.size();
+      if (report.finished()) {
+        finish(move, report);
+        left.remove();
+        finished++;
       }
     }
     if (finished == 0) {
@@ -163,15 +167,14 @@ final class FileMover {
     show();
   }
 
-  private void finish(Move move, Map<?, ?> report) {
-    String error = String.valueOf(report.get("error"));
-    if (report.get("skipped") instanceof String why) {
-      copiesLeft += why.equals("copy") ? 1 : 0;
-    } else if (error.isEmpty()) {
+  private void finish(Move move, MoveMessages.Report report) {
+    if (report.skipped() != null) {
+      copiesLeft += report.skipped() == MoveMessages.Skipped.BACKUP_STAYS ? 1 : 0;
+    } else if (report.error().isEmpty()) {
       files++;
-      bytes += StatusText.number(report, "size");
+      bytes += report.size();
     } else {
-      failures.add(move.path + ": " + error);
+      failures.add(new Failure(move.path, move.inode, report.error()));
     }
   }
 
@@ -196,7 +199,7 @@ final class FileMover {
     if (shows && System.nanoTime() - shownAt > TimeUnit.MILLISECONDS.toNanos(SHOWN_MILLIS)) {
       shownAt = System.nanoTime();
       long copied = bytes + moves.stream().mapToLong(move -> move.copied).sum();
-      err.print("\r\033[K" + files + " files moved, " + StatusText.bytes(copied));
+      err.print("\r\033[K" + files + " files moved, " + Sizes.format(copied));
       err.flush();
     }
   }

@@ -1,8 +1,6 @@
-package io.regionfs.daemon;
+package io.regionfs.admin;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Json;
 import io.regionfs.model.FsException;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;
@@ -18,10 +16,11 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,24 +35,26 @@ import org.slf4j.LoggerFactory;
  *   <li>One thread accepts connections, and four others answer. An answer may wait for other hosts.
  * </ul>
  */
-final class ControlServer implements AutoCloseable {
+public final class ControlServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ControlServer.class);
   private static final int ANSWERING_THREADS = 4;
 
-  /** Answers one request, or throws FsException or CommandException. */
-  interface Commands {
-    Map<String, @Nullable Object> answer(String command, Map<String, @Nullable Object> request);
+  /** Answers the requests of one command, or throws FsException or CommandException. */
+  public record Handler<Q, R>(ControlCommand<Q, R> command, Function<Q, R> function) {
+    private R answer(Map<String, @Nullable Object> request) {
+      return function.apply(Json.convert(request, command.request()));
+    }
   }
 
-  private final Commands commands;
+  private final List<Handler<?, ?>> handlers;
   private final ServerSocketChannel channel;
   private final Path socket;
   private final ExecutorService answering;
   private final Thread accepting;
 
   @MustBeClosed
-  ControlServer(Path socket, Commands commands) throws IOException {
-    this.commands = commands;
+  public ControlServer(Path socket, List<Handler<?, ?>> handlers) throws IOException {
+    this.handlers = List.copyOf(handlers);
     this.socket = socket;
     Files.deleteIfExists(socket);
     channel = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
@@ -90,29 +91,32 @@ final class ControlServer implements AutoCloseable {
         OutputStream out = Channels.newOutputStream(client)) {
       String line = in.readLine();
       if (line != null) {
-        out.write((Json.write(reply(line)) + "\n").getBytes(StandardCharsets.UTF_8));
+        out.write((reply(line) + "\n").getBytes(StandardCharsets.UTF_8));
       }
     } catch (IOException e) {
       LOG.debug("a command's caller went away", e);
     }
   }
 
-  private Map<String, @Nullable Object> reply(String line) {
-    Map<String, @Nullable Object> reply = new LinkedHashMap<>();
+  private String reply(String line) {
     try {
       Map<String, @Nullable Object> request = Json.parseObject(line);
-      Object command = request.get("command");
-      reply.put("ok", true);
-      reply.putAll(commands.answer(String.valueOf(command), request));
+      return Json.writeMerged(Map.of("ok", true), handler(request.get("command")).answer(request));
     } catch (CommandException | FsException | IllegalArgumentException e) {
-      reply.put("ok", false);
-      reply.put("error", e.getMessage());
+      return Json.write(new Failure(false, e.getMessage()));
     } catch (RuntimeException e) {
       LOG.error("command failed: {}", line, e);
-      reply.put("ok", false);
-      reply.put("error", "internal error: " + e);
+      return Json.write(new Failure(false, "internal error: " + e));
     }
-    return reply;
+  }
+
+  private record Failure(boolean ok, @Nullable String error) {}
+
+  private Handler<?, ?> handler(@Nullable Object command) {
+    return handlers.stream()
+        .filter(one -> one.command.name().equals(command))
+        .findFirst()
+        .orElseThrow(() -> new CommandException("this node knows no command " + command));
   }
 
   @Override

@@ -1,8 +1,5 @@
-package io.regionfs.daemon;
+package io.regionfs.admin;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Json;
-import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -11,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -20,21 +18,29 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** Sends one command to a running node; see {@link ControlServer}. */
-public final class ControlClient {
-  private ControlClient() {}
+/**
+ * Sends commands to a running node; see {@link ControlServer}. All methods throw {@link
+ * CommandException} with the message of the node, or because the node does not answer in time.
+ */
+public record ControlClient(Path socket, long pid, Path mountPoint, Path stateDirectory) {
+  public <R> R ask(ControlCommand<ControlCommand.Empty, R> command) {
+    return ask(command, new ControlCommand.Empty());
+  }
 
-  /**
-   * @return the reply without its {@code ok}
-   * @throws CommandException with the message of the node, or because the node does not answer in
-   *     time
-   */
-  public static Map<String, @Nullable Object> ask(
-      RunningMounts.Entry node,
-      Map<String, ? extends @Nullable Object> request,
-      Duration deadline) {
+  public <Q, R> R ask(ControlCommand<Q, R> command, Q request) {
+    return Json.convert(askForJson(command, request), command.reply());
+  }
+
+  public Map<String, @Nullable Object> askForJson(ControlCommand<ControlCommand.Empty, ?> command) {
+    return askForJson(command, new ControlCommand.Empty());
+  }
+
+  /** The reply as the node's version has it, for {@code --json}. */
+  public <Q> Map<String, @Nullable Object> askForJson(ControlCommand<Q, ?> command, Q request) {
+    Duration deadline = command.timeout();
+    String text = Json.writeMerged(Map.of("command", command.name()), request);
     CompletableFuture<String> line = new CompletableFuture<>();
-    DaemonThreads.start(() -> exchange(node, request, line), "control-ask");
+    DaemonThreads.start(() -> exchange(text, line), "control-ask");
     Map<String, @Nullable Object> reply;
     try {
       reply =
@@ -42,23 +48,17 @@ public final class ControlClient {
               Json.parseObject(line.get(deadline.toMillis(), TimeUnit.MILLISECONDS)));
     } catch (ExecutionException e) {
       throw new CommandException(
-          "process "
-              + node.pid()
-              + " of "
-              + node.mountPoint()
-              + " does not answer: "
-              + e.getCause(),
-          e);
+          "process " + pid + " of " + mountPoint + " does not answer: " + e.getCause(), e);
     } catch (TimeoutException e) {
       throw new CommandException(
           "process "
-              + node.pid()
+              + pid
               + " of "
-              + node.mountPoint()
+              + mountPoint
               + " did not answer within "
               + deadline.toSeconds()
               + " s: see its log in "
-              + node.stateDirectory(),
+              + stateDirectory,
           e);
     } catch (InterruptedException e) {
       throw new CommandException("interrupted", e);
@@ -69,14 +69,9 @@ public final class ControlClient {
     return reply;
   }
 
-  private static void exchange(
-      RunningMounts.Entry node,
-      Map<String, ? extends @Nullable Object> request,
-      CompletableFuture<String> line) {
-    try (SocketChannel channel =
-        SocketChannel.open(UnixDomainSocketAddress.of(node.controlSocket()))) {
-      ByteBuffer bytes =
-          ByteBuffer.wrap((Json.write(request) + "\n").getBytes(StandardCharsets.UTF_8));
+  private void exchange(String request, CompletableFuture<String> line) {
+    try (SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
+      ByteBuffer bytes = ByteBuffer.wrap((request + "\n").getBytes(StandardCharsets.UTF_8));
       while (bytes.hasRemaining()) {
         channel.write(bytes);
       }

@@ -1,36 +1,28 @@
-package io.regionfs.cli;
+package io.regionfs.admin;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.daemon.ControlClient;
-import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.util.HashSet;
-import java.util.Map;
 import java.util.Set;
 
 /**
  * Moves all files away from a host, which takes no new ones meanwhile.
  *
- * @param node any node of the cluster
+ * @param tree the whole filesystem, at any node of the cluster
  * @param host its name
  */
-record HostDrain(RunningMounts.Entry node, String host) {
+public record HostDrain(TreeWalk tree, String host) {
   /** Files that are made or closed meanwhile are found the next time. */
   private static final int ROUNDS = 5;
 
   /** What is moving already, or could not be reached, is tried again after this time. */
   private static final long PAUSE_MILLIS = 3000;
 
-  private static final String OPEN = "have the file open";
+  /** Of how many files that did not move the host is asked whether its programs use them. */
+  private static final int EXAMINED = 100;
 
-  /**
-   * Lets the host take new files, or no more.
-   *
-   * @return the host's {@code id}, and the inodes of some files that are {@code remaining}
-   */
-  Map<String, ?> takeNoFiles(boolean drains) {
-    return ControlClient.ask(
-        node, Map.of("command", "drain", "host", host, "drains", drains), StatusCommand.DEADLINE);
+  /** Lets the host take new files again. */
+  public void undo() {
+    var unused = tree.node().ask(ControlCommand.DRAIN, new MoveMessages.Drain(host, false));
   }
 
   /**
@@ -40,20 +32,20 @@ record HostDrain(RunningMounts.Entry node, String host) {
    * @param err where failures are printed, and the progress if it is a terminal
    * @throws CommandException if files are left
    */
-  void run(PrintWriter out, PrintWriter err) {
+  public void run(PrintWriter out, PrintWriter err) {
     long files = 0;
     long bytes = 0;
     FileMover mover;
     int round = 0;
     do {
-      mover = new FileMover(node, err);
+      mover = new FileMover(tree.node(), err);
       moveAll(mover);
       files += mover.files();
       bytes += mover.bytes();
     } while (++round < ROUNDS && (mover.files() > 0 || mayMoveLater(mover)));
     mover.printFailures();
     out.println(
-        MoveCommand.summary(files, bytes) + (files == 1 ? " has left " : " have left ") + host);
+        FileMover.summary(files, bytes) + (files == 1 ? " has left " : " have left ") + host);
     out.flush();
     if (mover.copiesLeft() > 0) {
       err.println(
@@ -69,37 +61,55 @@ record HostDrain(RunningMounts.Entry node, String host) {
           mover.failed()
               + (mover.failed() == 1 ? " file is" : " files are")
               + " still there: "
-              + (mover.failures().stream().anyMatch(why -> why.contains(OPEN))
+              + (openness(mover).contains(true)
                   ? "close them on " + host + ", then run this again"
                   : "run this again"));
     }
   }
 
   private void moveAll(FileMover mover) {
-    Map<String, ?> answer = takeNoFiles(true);
-    long id = StatusText.number(answer, "id");
-    Set<Object> remaining = new HashSet<>(StatusText.list(answer, "remaining"));
+    MoveMessages.Draining draining =
+        tree.node().ask(ControlCommand.DRAIN, new MoveMessages.Drain(host, true));
+    long id = draining.id();
+    Set<Long> remaining = new HashSet<>(draining.remaining());
     Set<Long> seen = new HashSet<>(); // a file may have several names
-    TreeWalk.below(
-        MountedPath.ofDirectory(node.mountPoint()),
+    tree.forEach(
         found -> {
+          long inode = found.entry().inode();
           // Only the host knows of a copy that is still being made there.
-          boolean isThere = found.hasBytesAt(id) || remaining.contains(found.inode());
-          if (isThere && seen.add(found.inode())) {
-            MoveCommand.move(mover, found, "", id);
+          if ((found.entry().hasBytesAt(id) || remaining.contains(inode)) && seen.add(inode)) {
+            mover.move(found, "", id);
           }
         });
-    for (Object other : remaining) {
-      if (other instanceof Long inode && seen.add(inode)) {
+    for (long inode : remaining) {
+      if (seen.add(inode)) {
         mover.move("an open file without a name (inode " + inode + ")", inode, "", id);
       }
     }
     mover.finish();
   }
 
+  /**
+   * Tells for files that did not move whether the kernel of their home uses them itself
+   * (passthrough). Such a file stays until it is closed.
+   */
+  private Set<Boolean> openness(FileMover mover) {
+    Set<Boolean> found = new HashSet<>();
+    try {
+      for (FileMover.Failure file : mover.failures().stream().limit(EXAMINED).toList()) {
+        FileMessages.Description now =
+            tree.node().ask(ControlCommand.REGION, new FileMessages.Describe(file.inode()));
+        found.add(Boolean.TRUE.equals(now.passedThrough()));
+      }
+    } catch (CommandException e) {
+      found.add(false); // the file is gone, or its home is silent and would be so for the others
+    }
+    return found;
+  }
+
   /** Waits a little if there is a file for which that may help. */
-  private static boolean mayMoveLater(FileMover mover) {
-    if (mover.failures().stream().allMatch(why -> why.contains(OPEN))) {
+  private boolean mayMoveLater(FileMover mover) {
+    if (!openness(mover).contains(false)) {
       return false;
     }
     try {

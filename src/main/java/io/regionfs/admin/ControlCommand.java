@@ -1,0 +1,77 @@
+package io.regionfs.admin;
+
+import java.time.Duration;
+
+/**
+ * A command that a running node answers on its control socket. The constants are the whole
+ * protocol.
+ *
+ * <p>The command line and the node may be of different versions. So the components of the records
+ * keep their names, which are also those of {@code --json}, and a reader accepts that a component
+ * is missing ({@link Json#convert}).
+ *
+ * @param timeout how long the caller waits for the reply
+ * @param <Q> the request
+ * @param <R> the reply
+ */
+public record ControlCommand<Q, R>(
+    String name, Class<Q> request, Class<R> reply, Duration timeout) {
+  /** A request or reply without content. */
+  public record Empty() {}
+
+  private static final Duration USUAL = Duration.ofSeconds(20);
+
+  public static final ControlCommand<Empty, Object> STATUS =
+      new ControlCommand<>("status", Empty.class, Object.class, USUAL);
+  public static final ControlCommand<HostMessages.ActivityRequest, Object> ACTIVITY =
+      new ControlCommand<>("activity", HostMessages.ActivityRequest.class, Object.class, USUAL);
+  public static final ControlCommand<Empty, HostMessages.ServiceAccess> REPLICAS =
+      new ControlCommand<>("replicas", Empty.class, HostMessages.ServiceAccess.class, USUAL);
+  public static final ControlCommand<Empty, HostMessages.Hosts> HOSTS =
+      new ControlCommand<>("hosts", Empty.class, HostMessages.Hosts.class, USUAL);
+  public static final ControlCommand<HostMessages.Forget, Empty> HOST_FORGET =
+      new ControlCommand<>("host-forget", HostMessages.Forget.class, Empty.class, USUAL);
+  public static final ControlCommand<FileMessages.Describe, FileMessages.Description> REGION =
+      new ControlCommand<>(
+          "region", FileMessages.Describe.class, FileMessages.Description.class, USUAL);
+  public static final ControlCommand<FileMessages.Compare, FileMessages.Compared> CHECK_COPIES =
+      new ControlCommand<>(
+          "check-copies",
+          FileMessages.Compare.class,
+          FileMessages.Compared.class,
+          Duration.ofSeconds(30));
+  public static final ControlCommand<FileMessages.ListDirectories, FileMessages.Listing> TREE =
+      new ControlCommand<>(
+          "tree", FileMessages.ListDirectories.class, FileMessages.Listing.class, USUAL);
+
+  /** The node asks the metadata service about each file that a host does not have. */
+  public static final ControlCommand<FileMessages.FindMissing, FileMessages.Missing> MISSING =
+      new ControlCommand<>(
+          "missing",
+          FileMessages.FindMissing.class,
+          FileMessages.Missing.class,
+          Duration.ofMinutes(1));
+
+  /** The node waits for the new homes and the metadata service. */
+  public static final ControlCommand<MoveMessages.Moves, MoveMessages.Reports> MOVE =
+      new ControlCommand<>(
+          "move", MoveMessages.Moves.class, MoveMessages.Reports.class, Duration.ofMinutes(1));
+
+  public static final ControlCommand<MoveMessages.Drain, MoveMessages.Draining> DRAIN =
+      new ControlCommand<>("drain", MoveMessages.Drain.class, MoveMessages.Draining.class, USUAL);
+  public static final ControlCommand<QuotaMessages.SetLimits, QuotaMessages.LimitsSet> QUOTA_SET =
+      new ControlCommand<>(
+          "quota-set", QuotaMessages.SetLimits.class, QuotaMessages.LimitsSet.class, USUAL);
+  public static final ControlCommand<Empty, QuotaMessages.Quotas> QUOTA_LIST =
+      new ControlCommand<>("quota-list", Empty.class, QuotaMessages.Quotas.class, USUAL);
+  public static final ControlCommand<QuotaMessages.Check, QuotaMessages.Checked> QUOTA_CHECK =
+      new ControlCommand<>(
+          "quota-check",
+          QuotaMessages.Check.class,
+          QuotaMessages.Checked.class,
+          Duration.ofMinutes(10));
+
+  public ControlCommand<Q, R> within(Duration time) {
+    return new ControlCommand<>(name, request, reply, time);
+  }
+}

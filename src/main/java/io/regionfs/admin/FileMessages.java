@@ -1,0 +1,131 @@
+package io.regionfs.admin;
+
+import io.regionfs.proto.FileType;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The requests and replies of {@link ControlCommand} about files. Hosts are named by their numbers.
+ */
+public final class FileMessages {
+  private FileMessages() {}
+
+  /**
+   * Lists directories in their order, until the reply is long enough.
+   *
+   * @param after where the listing of the first directory goes on
+   */
+  public record ListDirectories(List<Long> directories, long after) {}
+
+  /**
+   * A part of a listing.
+   *
+   * @param done how many of the directories are complete
+   * @param after where the listing of the next one goes on
+   */
+  public record Listing(List<Entry> entries, int done, long after) {}
+
+  /**
+   * A name in a directory.
+   *
+   * @param directory its index in the request
+   * @param name its bytes as ISO 8859-1
+   * @param type the number of a {@code FileType}
+   * @param bytes the memory that it uses
+   * @param links the number of its names
+   * @param replicas on how many hosts the bytes of a file should be
+   * @param stripeHosts the hosts that have the stripes of a file, if it is striped
+   * @param copyHosts the hosts that have backups of it
+   * @param unsettled whether a file was opened for writing since its size was reported
+   */
+  public record Entry(
+      int directory,
+      String name,
+      long inode,
+      int type,
+      long user,
+      long home,
+      long size,
+      long bytes,
+      long links,
+      long replicas,
+      List<Long> stripeHosts,
+      List<Long> copyHosts,
+      boolean unsettled)
+      implements Json.Tuple {
+    /** Whether a host has bytes of the file, also as a backup. */
+    public boolean hasBytesAt(long host) {
+      return home == host || stripeHosts.contains(host) || copyHosts.contains(host);
+    }
+
+    /** False for a file that is known to be empty, so that no host is needed to read it. */
+    public boolean mayHaveBytes() {
+      return size > 0 || unsettled;
+    }
+
+    public boolean isFile() {
+      return type == FileType.FILE_TYPE_FILE_VALUE;
+    }
+
+    public boolean isDirectory() {
+      return type == FileType.FILE_TYPE_DIRECTORY_VALUE;
+    }
+  }
+
+  /** Asks a host which of these files it has lost. */
+  public record FindMissing(long home, List<Long> inodes) {}
+
+  /**
+   * The files that a host has lost.
+   *
+   * @param away the host's name if it does not answer
+   */
+  public record Missing(List<Long> missing, @Nullable String away) implements Json.Sparse {}
+
+  /** Asks where a file's bytes are. */
+  public record Describe(long inode) {}
+
+  /**
+   * Where a file's bytes are. Only the home knows the components from {@code generation} to {@code
+   * passedThrough}. They are null if it is down or has no memory for the file yet.
+   *
+   * @param local whether the node that answers is the home
+   * @param exporter the process with which the file ends; null: none
+   */
+  public record Description(
+      long inode,
+      Home home,
+      boolean local,
+      String fabric,
+      long size,
+      long allocatedBytes,
+      String lifetime,
+      @Nullable Long exporter,
+      @Nullable String generation,
+      @Nullable Long exposures,
+      @Nullable Long pinnedBytes,
+      @Nullable Boolean passedThrough,
+      long replicas,
+      List<Backup> copies)
+      implements Json.Sparse {}
+
+  /** The host that has a file's size. */
+  public record Home(long id, String name, boolean alive, String dataAddress, String fabric) {}
+
+  /** A backup, which is in sync if it is complete. */
+  public record Backup(long id, String name, boolean complete, long copiedBytes) {}
+
+  /**
+   * Has a file's home compare a part of it with its backups.
+   *
+   * @param on the offset at which the comparison goes on
+   */
+  public record Compare(long inode, long on) {}
+
+  /**
+   * How many backups are missing or differ.
+   *
+   * @param on for the next request; 0: the whole file is compared
+   */
+  public record Compared(long on, long missing, long different) {}
+}

@@ -1,0 +1,66 @@
+package io.regionfs.admin;
+
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/**
+ * Walks through all that is below a directory. The node asks the metadata service, so no file is
+ * opened and no request goes through the kernel.
+ *
+ * @param inode the number of the directory. It is asked for at the start of each walk
+ */
+public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
+  /** How many directories the node is asked for at once. */
+  private static final int TOGETHER = 256;
+
+  /**
+   * What has been found.
+   *
+   * @param path its bytes as ISO 8859-1
+   */
+  public record Found(String path, FileMessages.Entry entry) {
+    /** The path for people. */
+    public String shownPath() {
+      return new String(path.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+    }
+  }
+
+  private record Directory(String path, long inode) {}
+
+  /** The directory's path with its bytes as ISO 8859-1. */
+  public String root() {
+    return new String(
+        directory.toString().getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+  }
+
+  public void forEach(Consumer<Found> each) {
+    Deque<Directory> left = new ArrayDeque<>(List.of(new Directory(root(), inode.getAsLong())));
+    long after = 0;
+    while (!left.isEmpty()) {
+      List<Directory> asked = new ArrayList<>();
+      while (asked.size() < TOGETHER && !left.isEmpty()) {
+        asked.add(left.pop());
+      }
+      List<Long> inodes = asked.stream().map(Directory::inode).toList();
+      FileMessages.Listing listing =
+          node.ask(ControlCommand.TREE, new FileMessages.ListDirectories(inodes, after));
+      after = listing.after();
+      for (int i = asked.size() - 1; i >= listing.done(); i--) {
+        left.push(asked.get(i));
+      }
+      for (FileMessages.Entry entry : listing.entries()) {
+        String path = asked.get(entry.directory()).path + "/" + entry.name();
+        each.accept(new Found(path, entry));
+        if (entry.isDirectory()) {
+          left.add(new Directory(path, entry.inode()));
+        }
+      }
+    }
+  }
+}
