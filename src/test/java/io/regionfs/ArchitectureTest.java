@@ -35,6 +35,7 @@ class ArchitectureTest {
           "dataserver",
           "replication",
           "store",
+          "placement",
           "delegation",
           "metaserver",
           "meta",
@@ -69,11 +70,12 @@ class ArchitectureTest {
           Map.entry("meta", Set.of("rpc", "proto", "model")),
           Map.entry("metaserver", Set.of("auth", "meta", "rpc", "proto", "model")),
           Map.entry("delegation", Set.of("metaserver", "meta", "proto", "model")),
-          Map.entry("data", Set.of("verbs", "meta", "rpc", "proto", "posix", "model")),
+          Map.entry("placement", Set.of("meta", "model")),
+          Map.entry("data", Set.of("placement", "verbs", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("store", with(with(BELOW_STORE, "replication"), "dataserver")),
           Map.entry("replication", with(with(BELOW_STORE, "store"), "dataserver")),
           Map.entry("dataserver", with(with(BELOW_STORE, "store"), "replication")),
-          Map.entry("fs", Set.of("meta", "data", "posix", "model")),
+          Map.entry("fs", Set.of("placement", "meta", "data", "posix", "model")),
           Map.entry("fuse", Set.of("fs", "data", "posix", "model")),
           Map.entry(
               "client",
@@ -84,8 +86,18 @@ class ArchitectureTest {
           Map.entry(
               "monitor",
               Set.of(
-                  "admin", "client", "fuse", "store", "data", "meta", "verbs", "rpc", "proto",
-                  "posix", "model")),
+                  "admin",
+                  "client",
+                  "fuse",
+                  "replication",
+                  "store",
+                  "data",
+                  "meta",
+                  "verbs",
+                  "rpc",
+                  "proto",
+                  "posix",
+                  "model")),
           Map.entry("daemon", BELOW_PROCESSES),
           Map.entry("cli", with(BELOW_PROCESSES, "daemon")));
 

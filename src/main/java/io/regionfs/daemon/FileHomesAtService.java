@@ -1,6 +1,5 @@
 package io.regionfs.daemon;
 
-import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.AttributeChange;
@@ -8,10 +7,10 @@ import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.placement.Placer;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.replication.FileHomes;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -69,11 +68,12 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
 
   @Override
   public @Nullable NodeId placeForCopy(long bytes, Set<NodeId> except) {
-    return metadata.recentNodes().stream()
-        .filter(node -> !node.id().equals(self()) && !except.contains(node.id()))
-        .filter(node -> node.hasRoomFor(bytes))
-        .max(Comparator.comparingLong(ClusterNode::freeBytes))
-        .map(ClusterNode::id)
+    return Placer.among(metadata.recentNodes())
+        .except(except)
+        .except(List.of(self()))
+        .emptiest(1, bytes)
+        .stream()
+        .findFirst()
         .orElse(null);
   }
 }

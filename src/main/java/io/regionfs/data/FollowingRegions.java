@@ -2,17 +2,17 @@ package io.regionfs.data;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.FollowingRegion.Place;
-import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.Stripes;
+import io.regionfs.placement.Placer;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -226,17 +226,12 @@ public final class FollowingRegions implements Regions {
    */
   NodeId makeRoom(InodeId inode, NodeId home, long needed, FsException full) {
     try {
-      long bytes = regions.stat(inode, home).allocatedBytes() + needed;
-      Attributes file = metadata.attributes(inode);
+      long held = regions.stat(inode, home).allocatedBytes();
+      Layout layout = metadata.attributes(inode).layout();
       NodeId to =
-          metadata.recentNodes().stream()
-              .filter(node -> !file.isAt(node.id()))
-              .filter(
-                  node ->
-                      node.hasRoomFor(file.copies().hosts().contains(node.id()) ? needed : bytes))
-              .max(Comparator.comparingLong(ClusterNode::freeBytes))
-              .orElseThrow(() -> full)
-              .id();
+          Placer.among(metadata.recentNodes())
+              .forGrowth(layout, Math.max(0, layout.partOf(home)), held, needed)
+              .orElseThrow(() -> full);
       LOG.info("region {} grows beyond the memory of node {}: it moves to {}", inode, home, to);
       move(inode, home, to);
       return to;

@@ -3,9 +3,12 @@ package io.regionfs.data;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
+import io.regionfs.proto.NotPrimary;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcException;
@@ -115,6 +118,10 @@ final class HomeClient {
   }
 
   static HomeReply granted(Reply reply) {
+    if (reply.hasNotPrimary()) {
+      NotPrimary refusal = reply.getNotPrimary();
+      throw new NotPrimaryException(new InodeId(refusal.getInode()), refusal.getVersion());
+    }
     if (reply.getErrno() != 0) {
       throw new FsException(Errno.of(reply.getErrno()), reply.getDetail());
     }

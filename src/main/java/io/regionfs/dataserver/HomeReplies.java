@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.CheckReturnValue;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.AllowancesChecked;
 import io.regionfs.proto.AppendReply;
@@ -14,6 +15,7 @@ import io.regionfs.proto.Exposures;
 import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.InodeList;
+import io.regionfs.proto.NotPrimary;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.RegionReport;
 import io.regionfs.proto.Reply;
@@ -44,7 +46,13 @@ public final class HomeReplies {
   private HomeReplies() {}
 
   static Reply failure(FsException e) {
-    return Refusal.of(e);
+    Reply refusal = Refusal.of(e);
+    return e instanceof NotPrimaryException moved
+        ? refusal.toBuilder()
+            .setNotPrimary(
+                NotPrimary.newBuilder().setInode(moved.inode().value()).setVersion(moved.version()))
+            .build()
+        : refusal;
   }
 
   /**

@@ -6,9 +6,9 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
-import java.util.Comparator;
+import io.regionfs.placement.Placer;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -22,12 +22,6 @@ import java.util.concurrent.TimeUnit;
 final class HomeChoice {
   static final String HERE = "here";
   static final String EMPTIEST = "emptiest";
-
-  /**
-   * Hosts count as equally empty if the free memory of one is at least this part of the other's. A
-   * random one of them is chosen, so that many hosts do not all choose the same.
-   */
-  private static final double EQUALLY_EMPTY = 15.0 / 16;
 
   /** After a change of its leader, the service does not know how much memory the nodes lend. */
   private static final long UNKNOWN_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -71,12 +65,7 @@ final class HomeChoice {
 
   /** Other hosts than a file's home, the emptiest first. */
   List<NodeId> others(NodeId home, int most) {
-    return metadata.recentNodes().stream()
-        .filter(node -> !node.id().equals(home) && node.hasRoomFor(0))
-        .sorted(Comparator.comparingLong(ClusterNode::freeBytes).reversed())
-        .limit(most)
-        .map(ClusterNode::id)
-        .toList();
+    return Placer.among(metadata.recentNodes()).except(List.of(home)).emptiest(most, 0);
   }
 
   private boolean hasRoom(ClusterNode node) {
@@ -94,9 +83,9 @@ final class HomeChoice {
     while (true) {
       List<ClusterNode> nodes =
           metadata.recentNodes().stream().filter(node -> !node.readOnly()).toList();
-      List<ClusterNode> lenders = nodes.stream().filter(node -> node.capacityBytes() > 0).toList();
-      if (!lenders.isEmpty()) {
-        return emptiestOf(lenders);
+      Optional<NodeId> chosen = Placer.among(nodes).forNewFile();
+      if (chosen.isPresent()) {
+        return chosen.get();
       }
       if (nodes.stream().noneMatch(HomeChoice::isUnknown)
           || System.nanoTime() - start > UNKNOWN_NANOS) {
@@ -105,13 +94,6 @@ final class HomeChoice {
       }
       pause();
     }
-  }
-
-  private static NodeId emptiestOf(List<ClusterNode> lenders) {
-    long most = lenders.stream().mapToLong(ClusterNode::freeBytes).max().orElse(0);
-    List<ClusterNode> emptiest =
-        lenders.stream().filter(node -> node.freeBytes() >= most * EQUALLY_EMPTY).toList();
-    return emptiest.get(ThreadLocalRandom.current().nextInt(emptiest.size())).id();
   }
 
   private static void pause() {

@@ -13,6 +13,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.replication.BackupReplicas;
@@ -307,7 +308,7 @@ public final class LentMemory implements Regions {
       region = regions.get(inode); // it may have become so in between
     }
     if (region == null) {
-      throw new FsException(Errno.EIO, "region " + inode + " is lost: its home does not have it");
+      throw new NotPrimaryException(inode, NotPrimaryException.UNKNOWN);
     }
     return region;
   }

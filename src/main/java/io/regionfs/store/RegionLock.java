@@ -3,6 +3,7 @@ package io.regionfs.store;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NotPrimaryException;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.BooleanSupplier;
@@ -239,6 +240,6 @@ public final class RegionLock {
   }
 
   private FsException isGone() {
-    return new FsException(Errno.EIO, "region " + inode + " is gone from its home");
+    return new NotPrimaryException(inode, NotPrimaryException.UNKNOWN);
   }
 }

@@ -1,0 +1,40 @@
+package io.regionfs.model;
+
+/**
+ * A host was asked for a part of a file that it does not serve. The operation has changed nothing
+ * there. The caller reads the file's layout again: a newer one names the part's primary. If the
+ * layout has the same version as before the call, the primary has lost the part.
+ *
+ * <p>The error number is EIO, which is what older nodes expect, and what a program gets for a lost
+ * part.
+ */
+public final class NotPrimaryException extends FsException {
+  /** The host has never had the part, has lost it, or has forgotten when it gave it up. */
+  public static final long UNKNOWN = -1;
+
+  private final InodeId inode;
+  private final long version;
+
+  public NotPrimaryException(InodeId inode, long version) {
+    super(
+        Errno.EIO,
+        version == UNKNOWN
+            ? "region " + inode + " is lost: its home does not have it"
+            : "region "
+                + inode
+                + " is at another host since version "
+                + version
+                + " of its layout");
+    this.inode = inode;
+    this.version = version;
+  }
+
+  public InodeId inode() {
+    return inode;
+  }
+
+  /** The version of the layout that took the part from the host, or {@link #UNKNOWN}. */
+  public long version() {
+    return version;
+  }
+}

@@ -1,0 +1,82 @@
+package io.regionfs.placement;
+
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ThreadLocalRandom;
+
+/**
+ * Chooses among the hosts that lend memory. The figures of the hosts may be a second old, so a
+ * chosen host can still answer ENOSPC. Immutable.
+ */
+public final class Placer {
+  /**
+   * Hosts count as equally empty if the free memory of one is at least this part of the other's.
+   */
+  private static final double EQUALLY_EMPTY = 15.0 / 16;
+
+  /** The emptiest first. */
+  private final List<ClusterNode> hosts;
+
+  private Placer(List<ClusterNode> hosts) {
+    this.hosts = hosts;
+  }
+
+  public static Placer among(Collection<ClusterNode> nodes) {
+    return new Placer(
+        nodes.stream()
+            .filter(node -> node.isLender() && node.capacityBytes() > 0)
+            .sorted(Comparator.comparingLong(ClusterNode::freeBytes).reversed())
+            .toList());
+  }
+
+  public Placer except(Collection<NodeId> taken) {
+    return new Placer(hosts.stream().filter(node -> !taken.contains(node.id())).toList());
+  }
+
+  /**
+   * For stripes, backups and further parts: the hosts that have room for so many bytes each, the
+   * emptiest first. There may be fewer than {@code count}.
+   */
+  public List<NodeId> emptiest(int count, long bytes) {
+    return hosts.stream()
+        .filter(node -> node.hasRoomFor(bytes))
+        .limit(count)
+        .map(ClusterNode::id)
+        .toList();
+  }
+
+  /**
+   * A random one of the equally empty hosts, so that many nodes do not all choose the same. It may
+   * be full: an empty file needs no memory.
+   */
+  public Optional<NodeId> forNewFile() {
+    List<ClusterNode> emptiest =
+        hosts.stream()
+            .filter(node -> node.freeBytes() >= hosts.get(0).freeBytes() * EQUALLY_EMPTY)
+            .toList();
+    return emptiest.isEmpty()
+        ? Optional.empty()
+        : Optional.of(emptiest.get(ThreadLocalRandom.current().nextInt(emptiest.size())).id());
+  }
+
+  /**
+   * The next primary of a part that has outgrown its host. A backup of the part has its bytes
+   * already, and needs room only for the new ones.
+   */
+  public Optional<NodeId> forGrowth(Layout layout, int part, long heldBytes, long neededBytes) {
+    List<NodeId> backups = layout.part(part).inSync();
+    return hosts.stream()
+        .filter(
+            node ->
+                backups.contains(node.id())
+                    ? node.hasRoomFor(neededBytes)
+                    : layout.partOf(node.id()) < 0 && node.hasRoomFor(heldBytes + neededBytes))
+        .findFirst()
+        .map(ClusterNode::id);
+  }
+}

@@ -1,0 +1,69 @@
+package io.regionfs.placement;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class PlacerTest {
+  private static final int CAPACITY = 1600;
+
+  private static ClusterNode host(int id, long freeBytes, boolean alive) {
+    InetSocketAddress address = InetSocketAddress.createUnresolved("host-" + id, 1);
+    return new ClusterNode(
+        id(id),
+        "host-" + id,
+        address,
+        address,
+        alive,
+        CAPACITY,
+        CAPACITY - freeBytes,
+        0,
+        "soft",
+        false,
+        false,
+        "");
+  }
+
+  private static NodeId id(int value) {
+    return new NodeId(value);
+  }
+
+  private final Placer placer =
+      Placer.among(
+          List.of(
+              host(1, 50, true),
+              host(2, 400, true),
+              host(3, 900, true),
+              host(4, 1600, false),
+              host(5, 880, true)));
+
+  @Test
+  void theEmptiestLivingHostsComeFirstAndKeepASixteenth() {
+    assertThat(placer.emptiest(5, 0)).containsExactly(id(3), id(5), id(2));
+    assertThat(placer.emptiest(5, 300)).containsExactly(id(3), id(5));
+    assertThat(placer.except(List.of(id(3))).emptiest(1, 0)).containsExactly(id(5));
+  }
+
+  @Test
+  void newFilesSpreadOverEquallyEmptyHosts() {
+    assertThat(Stream.generate(() -> placer.forNewFile().orElseThrow()).limit(100).distinct())
+        .containsExactlyInAnyOrder(id(3), id(5));
+    assertThat(Placer.among(List.of(host(4, 1600, false))).forNewFile()).isEmpty();
+  }
+
+  @Test
+  void aGrowingPartGoesToItsBackupButToNoHostOfAnotherPart() {
+    Layout layout = Layout.striped(4096, List.of(id(1), id(3)));
+    assertThat(placer.forGrowth(layout, 0, 100, 100)).contains(id(5));
+    assertThat(placer.forGrowth(layout, 0, 1000, 100)).isEmpty();
+    Layout replicated = layout.withPart(0, layout.part(0).withInSync(id(2)));
+    assertThat(placer.forGrowth(replicated, 0, 1000, 100)).contains(id(2));
+    assertThat(placer.forGrowth(replicated, 1, 1000, 100)).isEmpty();
+  }
+}
