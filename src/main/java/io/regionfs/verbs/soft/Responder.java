@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * access. Guarded by the link's receive lock.
  */
 final class Responder {
-  /** For less, copying is as fast, because the peer copies at the same time. */
-  private static final int LEAST_PAGE_BYTES = 2 << 20;
+  /** The largest read of the kernel. Smaller ones are copied while the peer copies, too. */
+  private static final int LEAST_PAGE_BYTES = 1 << 20;
 
   private final SoftQueuePair pair;
   private final ReplyPoster replies;
