@@ -35,6 +35,7 @@ import io.regionfs.fs.NodeLease;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fuse.FuseMount;
 import io.regionfs.fuse.FuseOptions;
+import io.regionfs.meta.AllowanceService;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
@@ -219,9 +220,8 @@ public final class Node implements ServingProcess {
                 metadata, fabric, transport, new RemoteOptions(COPY_ATTEMPT, COPY_ATTEMPT)));
     List<InetSocketAddress> replicas = replicas(ports.calls().address());
     MetadataClient impatient = client("status", STATUS_PATIENCE, transport, replicas);
-    HomeQuotas quotas =
-        new HomeQuotas(
-            lent, metadata, impatient.allowances(joined.node()), options.flags().timeout());
+    AllowanceService quotas = impatient.allowances(joined.node(), metadata);
+    lent.limitBy(quotas, options.flags().timeout());
     FileHomes homes = new FileHomesAtService(metadata, joined);
     RegionMoves moves = lifetimes.add("moves", new RegionMoves(lent, copied, homes));
     HomeHandler home = lifetimes.add("home calls", new HomeHandler(lent, copied, moves, leases));
@@ -569,7 +569,7 @@ public final class Node implements ServingProcess {
   private record Duties(
       LentMemory lent,
       RegionFileSystem fileSystem,
-      HomeQuotas quotas,
+      AllowanceService quotas,
       CompletableFuture<String> replacement)
       implements Membership.Listener {
     @Override
@@ -585,7 +585,7 @@ public final class Node implements ServingProcess {
 
     @Override
     public void quotas(long version, boolean limitBytes) {
-      quotas.changed(version, limitBytes);
+      lent.quotasChanged(version, limitBytes ? quotas : null);
     }
 
     @Override

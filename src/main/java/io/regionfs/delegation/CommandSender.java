@@ -69,6 +69,7 @@ final class CommandSender implements AutoCloseable {
   private final @Nullable Duration patience;
   private final Directories directories;
   private final CommandJournal journal;
+  private final AllowanceLedger ledger = new AllowanceLedger();
 
   /** Signalled when there is something to send. */
   private final Condition work = lock.newCondition();
@@ -191,6 +192,22 @@ final class CommandSender implements AutoCloseable {
         || (needsNumber && nextNumber == endOfNumbers);
   }
 
+  /** The allowances that the batches state and ask for. To be used with the lock held. */
+  AllowanceLedger ledger() {
+    return ledger;
+  }
+
+  /** The number that the next command gets. */
+  @GuardedBy("lock")
+  long nextCommand() {
+    return queue.next();
+  }
+
+  @GuardedBy("lock")
+  boolean isCommitted(long number) {
+    return queue.committed() >= number;
+  }
+
   /** The number for a new inode. */
   @GuardedBy("lock")
   long takeNumber() {
@@ -295,6 +312,7 @@ final class CommandSender implements AutoCloseable {
   /** The lease ended. Finds out whether the directories are still delegated. */
   @GuardedBy("lock")
   void suspend() {
+    ledger.giveUpAll();
     if (directories.isEmpty() && queue.isEmpty()) {
       renewJournal();
     } else {
@@ -311,6 +329,8 @@ final class CommandSender implements AutoCloseable {
       queue = new CommandQueue();
       journalId = newJournal();
       active = false;
+      ledger.clear();
+      progress.signalAll();
     } catch (IOException e) {
       LOG.error("The journal of delegated directories failed", e);
     }
@@ -346,8 +366,9 @@ final class CommandSender implements AutoCloseable {
       reserveNumbers();
       return;
     }
-    boolean idle = queue.isEmpty() && active && (closed || restedNanos() >= REST_NANOS);
-    boolean wakes = activity && !active && !directories.isEmpty();
+    boolean asks = ledger.isDue();
+    boolean idle = queue.isEmpty() && active && (closed || (!asks && restedNanos() >= REST_NANOS));
+    boolean wakes = asks || (activity && !active && !directories.isEmpty());
     if (!suspended && !idle && !wakes && !isDue()) {
       long unused = work.awaitNanos(pauseNanos());
       return;
@@ -355,11 +376,14 @@ final class CommandSender implements AutoCloseable {
     Delegated.Builder batch =
         Delegated.newBuilder().setNode(node).setJournal(journalId).setIdle(idle);
     queue.batch(batch);
+    ledger.state(batch);
     active &= !idle;
     activity = false;
-    if (!send(batch)) {
+    Reply reply = send(batch);
+    if (reply.getErrno() != 0) {
       startAgain();
     } else {
+      ledger.answered(reply.getHostAllowances());
       queue.end();
       journal.committed(queue.committed());
       active = !idle;
@@ -438,16 +462,16 @@ final class CommandSender implements AutoCloseable {
   /**
    * Sends a batch, again and again until the service has answered.
    *
-   * @return false if the journal is closed
+   * @return ENOENT if the journal is closed
    */
   @GuardedBy("lock")
-  private boolean send(Delegated.Builder batch) throws InterruptedException {
+  private Reply send(Delegated.Builder batch) throws InterruptedException {
     Operation.Builder operation = Operation.newBuilder().setDelegated(batch);
     Reply reply;
     do {
       reply = call(operation);
     } while (reply == null);
-    return reply.getErrno() == 0;
+    return reply;
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.regionfs.delegation;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.AllowanceService.Allowance;
 import io.regionfs.meta.DelegatedDirectories;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.DelegatedNamespace;
@@ -17,10 +18,12 @@ import io.regionfs.proto.Create;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DelegatedPartQuery;
 import io.regionfs.proto.FileLock;
+import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SnapshotInode;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -116,7 +119,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   @GuardedBy("sender.lock")
   private long noneBefore = System.nanoTime();
 
-  private volatile Set<Integer> limitedUsers = Set.of();
+  @GuardedBy("sender.lock")
+  private final LocalQuotas quotas;
 
   /** Whether any directory is delegated; read without the lock. */
   private volatile boolean any;
@@ -174,6 +178,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     this.names = new DelegatedNamespace(this.node);
     this.sender =
         new CommandSender(service, this.node, journal, patience, new DirectoriesOfSender());
+    this.quotas = new LocalQuotas(sender, new DirectoriesOfQuotas());
   }
 
   /** Starts to send commands. Call this once. */
@@ -220,7 +225,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     sender.lock.lock();
     try {
       if (!sender.isClosed() && !sender.isSuspended() && hasRoom()) {
-        directory.setDelegateTo(node).setJournal(sender.journalId());
+        directory.setDelegateTo(node).setJournal(sender.journalId()).setTakesAllowances(true);
       }
     } finally {
       sender.lock.unlock();
@@ -233,7 +238,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     try {
       boolean current = asked.getJournal() == sender.journalId() && !sender.isClosed();
       if (directory == null) {
-        if (current && !any && !sender.returnsAny() && acquisition == null) {
+        boolean unused = !any && !sender.returnsAny() && !sender.ledger().isReserved();
+        if (current && unused && acquisition == null) {
           sender.renewJournal();
         }
       } else if (unknown.remove(directory.getId()) || !current) {
@@ -249,25 +255,69 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     }
   }
 
-  // ---- users with a quota
+  // ---- quotas
 
-  @Override
-  public void limitedUsers(Set<Integer> users) {
-    limitedUsers = users;
+  @SuppressWarnings("GuardedBy") // LocalQuotas is called with the lock held
+  private final class DirectoriesOfQuotas implements LocalQuotas.Host {
+    @Override
+    public DelegatedNamespace names() {
+      return names;
+    }
+
+    @Override
+    public boolean isReturning(long inode) {
+      return pending.containsAny(List.of(inode));
+    }
+
+    @Override
+    public void run(Operation operation, long start) {
+      Reply unused = apply(operation, start);
+    }
   }
 
-  /** Whether the operation gives something to a user with a quota. Only the service knows it. */
-  private boolean needsQuota(Operation operation) {
-    Set<Integer> users = limitedUsers;
-    return !users.isEmpty()
-        && ((operation.hasCreate() && users.contains(operation.getCreate().getUid()))
-            || (operation.getSetAttributes().hasUid()
-                && users.contains(operation.getSetAttributes().getUid())));
+  @Override
+  public void quotas(long version, Set<Integer> users) {
+    sender.lock.lock();
+    try {
+      quotas.changed(version, users);
+    } finally {
+      sender.lock.unlock();
+    }
+  }
+
+  @Override
+  public @Nullable Allowance allow(RequestAllowance request) {
+    sender.lock();
+    try {
+      return quotas.allow(request);
+    } finally {
+      sender.lock.unlock();
+    }
+  }
+
+  @Override
+  public boolean isLimited(InodeId file) {
+    sender.lock.lock();
+    try {
+      return quotas.isLimited(file.value());
+    } finally {
+      sender.lock.unlock();
+    }
+  }
+
+  @Override
+  public void returnAllowances(List<HostAllowance> allowances) {
+    sender.lock();
+    try {
+      quotas.returnAllowances(allowances);
+    } finally {
+      sender.lock.unlock();
+    }
   }
 
   @GuardedBy("sender.lock")
   private boolean covers(Operation operation) {
-    return names.covers(operation) && !needsQuota(operation);
+    return names.covers(operation) && !quotas.needsService(operation);
   }
 
   // ---- existing directories
@@ -296,7 +346,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   private Deque<Long> dueFor(Operation operation) {
     long now = System.nanoTime();
     Deque<Long> due = new ArrayDeque<>();
-    if (needsQuota(operation)) {
+    if (quotas.needsService(operation)) {
       return due;
     }
     for (long directory : changedBy(operation)) {
@@ -354,7 +404,11 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
 
   private Acquired ask(Acquisition asked) {
     Acquire.Builder acquire =
-        Acquire.newBuilder().setNode(node).setJournal(asked.journal).setDirectory(asked.directory);
+        Acquire.newBuilder()
+            .setNode(node)
+            .setJournal(asked.journal)
+            .setDirectory(asked.directory)
+            .setTakesAllowances(true);
     return service.send(Operation.newBuilder().setAcquire(acquire)).getAcquired();
   }
 
@@ -460,13 +514,16 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     sender.lock();
     try {
       Deque<Long> due = covers(operation) ? new ArrayDeque<>() : dueFor(operation);
+      boolean allowed = true;
       while (true) {
         if (sender.isSuspended()) {
           sender.await(start);
-        } else if (!covers(operation)) {
+        } else if (!allowed || !covers(operation)) {
           if (isReadyForService(operation, due, start)) {
             return null;
           }
+        } else if (!quotas.hasRoomFor(operation)) {
+          allowed = quotas.askRoomFor(operation, start);
         } else if (!sender.isActive()) {
           sender.activate();
           sender.await(start);
@@ -564,6 +621,9 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     }
     Command built = command.build();
     Reply reply = names.apply(built);
+    if (reply.getErrno() == 0) {
+      quotas.charge(operation);
+    }
     if (reply.getErrno() == 0 && operation.getCreate().getOpenForWrite()) {
       makeRegion(built);
     }

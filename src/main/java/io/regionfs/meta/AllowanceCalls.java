@@ -6,20 +6,31 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.AllowanceList;
 import io.regionfs.proto.AllowancesQuery;
+import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import java.util.function.ObjLongConsumer;
+import java.util.function.Supplier;
 
-/** Asks the metadata service how much memory a home may use for its files. */
+/**
+ * Asks how much memory a home may use for its files: first the node's delegated directories, then
+ * the metadata service.
+ */
 final class AllowanceCalls implements AllowanceService {
   private final Commands commands;
   private final Function<Query.Builder, Reply> queries;
   private final NodeId home;
+  private final Supplier<DelegatedDirectories> delegated;
 
-  AllowanceCalls(Commands commands, Function<Query.Builder, Reply> queries, NodeId home) {
+  AllowanceCalls(
+      Commands commands,
+      Function<Query.Builder, Reply> queries,
+      NodeId home,
+      Supplier<DelegatedDirectories> delegated) {
+    this.delegated = delegated;
     this.commands = commands;
     this.queries = queries;
     this.home = home;
@@ -27,9 +38,20 @@ final class AllowanceCalls implements AllowanceService {
 
   @Override
   public Allowance request(InodeId inode, long held, long least, long most) {
+    Operation.Builder operation = Operations.requestAllowance(inode, held, least, most);
+    Allowance own = delegated.get().allow(operation.getRequestAllowance());
+    return own != null ? own : send(operation);
+  }
+
+  @Override
+  public boolean isKnownLimited(InodeId inode) {
+    return delegated.get().isLimited(inode);
+  }
+
+  private Allowance send(Operation.Builder operation) {
     Reply reply;
     try {
-      reply = commands.send(Operations.requestAllowance(inode, held, least, most));
+      reply = commands.send(operation);
     } catch (FsException e) {
       if (e.errno() == Errno.EINVAL) {
         return new Allowance(0, true, 0, false); // an older service, which has no quotas

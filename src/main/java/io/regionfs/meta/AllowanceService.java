@@ -19,6 +19,11 @@ public interface AllowanceService {
    */
   Allowance request(InodeId inode, long held, long least, long most);
 
+  /** Whether a quota is known to limit the file's memory, without a call. */
+  default boolean isKnownLimited(InodeId inode) {
+    return false;
+  }
+
   /** The files of this home whose allowance may differ from what the home uses. */
   List<InodeId> unsettled();
 

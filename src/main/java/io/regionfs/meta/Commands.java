@@ -135,18 +135,18 @@ final class Commands {
   }
 
   /**
-   * If a quota has no room, the service may not know yet what this node has removed in delegated
-   * directories. So it is asked once more when it knows.
+   * If a quota has no room, the service recalls unused allowances, and hears what nodes have
+   * removed in delegated directories, before it answers. So it is asked once more.
    */
   private Reply command(Request.Builder request) {
     try {
       return checked(request);
     } catch (FsException e) {
-      if (e.errno() != Errno.EDQUOT || delegated == DelegatedDirectories.NONE) {
+      if (e.errno() != Errno.EDQUOT) {
         throw e;
       }
     }
-    delegated.sync();
+    delegated.sync(); // an older service does not ask for it
     return checked(request);
   }
 

@@ -365,7 +365,7 @@ public final class Membership implements AutoCloseable {
 
   /** The first time, this is done when {@link #start} returns. */
   private void learn(QuotaNotice quotas, Listener listener) {
-    metadata.delegated().limitedUsers(Set.copyOf(quotas.getUsersList()));
+    metadata.delegated().quotas(quotas.getVersion(), Set.copyOf(quotas.getUsersList()));
     if (!learning.compareAndSet(false, true)) {
       return;
     }

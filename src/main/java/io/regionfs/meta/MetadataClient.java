@@ -567,17 +567,13 @@ public final class MetadataClient implements Metadata {
     return reply.getQuotasChecked();
   }
 
-  /** For the home of files, which is this node. */
-  public AllowanceService allowances(NodeId home) {
-    return new AllowanceCalls(commands, this::ask, home);
-  }
-
   /**
-   * Whether the inode is in a directory that is delegated to this node. What is there is under no
-   * directory's quota.
+   * For the home of files, which is this node.
+   *
+   * @param mount the client that has the node's delegated directories
    */
-  public boolean isDelegated(InodeId inode) {
-    return commands.delegated().holds(inode);
+  public AllowanceService allowances(NodeId home, MetadataClient mount) {
+    return new AllowanceCalls(commands, this::ask, home, mount::delegated);
   }
 
   /** All quotas, first those of directories. */

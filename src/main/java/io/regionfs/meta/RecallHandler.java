@@ -1,6 +1,7 @@
 package io.regionfs.meta;
 
 import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Recall;
 import io.regionfs.proto.Reply;
@@ -29,6 +30,10 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
   private final ExecutorService executor =
       Executors.newSingleThreadExecutor(DaemonThreads.named("metadata-recalls"));
 
+  /** Waits for commits, which must not delay the recalls of leases. */
+  private final ExecutorService allowances =
+      Executors.newSingleThreadExecutor(DaemonThreads.named("allowance-returns"));
+
   /** Serves the cache of this client. The caller closes the client. */
   public RecallHandler(MetadataClient metadata) {
     this.cache = metadata.cache();
@@ -45,9 +50,22 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
     }
     locks.granted(request.getRecall().getGrantedList());
     try {
-      executor.execute(() -> answer(request.getRecall(), responder));
+      if (request.getRecall().hasAllowances()) {
+        allowances.execute(() -> responder.reply(returnAllowances(request.getRecall())));
+      } else {
+        executor.execute(() -> answer(request.getRecall(), responder));
+      }
     } catch (RejectedExecutionException e) {
       responder.reply(Refusal.of(Errno.EAGAIN, "this node ends"));
+    }
+  }
+
+  private Reply returnAllowances(Recall recall) {
+    try {
+      delegated.get().returnAllowances(recall.getAllowances().getAllowancesList());
+      return Reply.getDefaultInstance();
+    } catch (FsException e) {
+      return Refusal.of(e.errno(), "allowances were not returned: " + e.getMessage());
     }
   }
 
@@ -78,5 +96,6 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
   @Override
   public void close() {
     executor.shutdownNow();
+    allowances.shutdownNow();
   }
 }

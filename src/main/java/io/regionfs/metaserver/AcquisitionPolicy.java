@@ -105,11 +105,7 @@ final class AcquisitionPolicy {
         id -> left(id, now) > 0 || users.isUsedByOthers(id, acquire.getNode(), now - firstPause);
     return replica.read(
         (Namespace names) ->
-            names.largestDelegable(
-                acquire.getNode(),
-                acquire.getDirectory(),
-                id -> !cached.test(id) && !shared.test(id),
-                shared));
+            names.largestDelegable(acquire, id -> !cached.test(id) && !shared.test(id), shared));
   }
 
   /** The reply to a node that gets none. */

@@ -10,7 +10,6 @@ import io.regionfs.model.HeapLimit;
 import io.regionfs.proto.Acquire;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Operation;
-import io.regionfs.proto.Rename;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.RequestAllowance;
@@ -34,6 +33,7 @@ final class LeaderState implements AutoCloseable {
   private final CacheLeases caches;
   private final ProxyOpens opens;
   private final DelegationRecalls delegations;
+  private final AllowanceRecalls allowances;
   private final AcquisitionPolicy acquisitions;
   private final Replica replica;
   private final InstantSource wall;
@@ -60,6 +60,7 @@ final class LeaderState implements AutoCloseable {
     this.acquisitions =
         new AcquisitionPolicy(replica, () -> nanos(clocks.lease()), options.sharedPause());
     this.delegations = new DelegationRecalls(term, replica, nodes, acquisitions::returned);
+    this.allowances = new AllowanceRecalls(term, replica, nodes);
     this.opens = new ProxyOpens(replica, proposals);
     this.caches =
         new CacheLeases(
@@ -115,6 +116,10 @@ final class LeaderState implements AutoCloseable {
     return caches;
   }
 
+  AllowanceRecalls allowances() {
+    return allowances;
+  }
+
   /** Called for each request. */
   void heard(Request request) {
     clients.heard(request.getClientId());
@@ -152,7 +157,7 @@ final class LeaderState implements AutoCloseable {
 
   /**
    * Answers a home that needs memory for a file. Programs wait for that in the middle of a write,
-   * so the answer waits for no node. If nothing changes, nothing is written to the log.
+   * so the answer waits for no node's kernel. If nothing changes, nothing is written to the log.
    */
   private CompletableFuture<Reply> allowance(Request request) {
     RequestAllowance ask = request.getOperation().getRequestAllowance();
@@ -163,8 +168,17 @@ final class LeaderState implements AutoCloseable {
               Reply known = replica.<@Nullable Reply>read(names -> names.allowances().known(ask));
               return known != null
                   ? CompletableFuture.completedFuture(known)
-                  : proposals.propose(request, request.getOperation());
+                  : proposeAllowance(request);
             });
+  }
+
+  private CompletableFuture<Reply> proposeAllowance(Request request) {
+    Operation operation = request.getOperation();
+    return replica.<Boolean>read(n -> n.quotaHolders().lacksRoom(operation.getRequestAllowance()))
+        ? allowances
+            .makeRoomFor(operation)
+            .thenCompose(made -> proposals.propose(request, operation))
+        : proposals.propose(request, operation);
   }
 
   /** Proposes a command that its caller may give. */
@@ -223,29 +237,30 @@ final class LeaderState implements AutoCloseable {
                 return CompletableFuture.completedFuture(
                     reply.toBuilder().setClock(Messages.time(wall.instant())).build());
               }
-              return mayCoverMore(operation) && reply.getErrno() == 0
-                  ? afterReturnToQuotas(request.getNode(), reply)
-                  : CompletableFuture.completedFuture(reply);
+              return afterQuotaRecalls(request.getNode(), operation, reply);
             });
   }
 
-  /** Whether the command may have put delegated directories under a quota. */
-  private static boolean mayCoverMore(Operation operation) {
-    Rename rename = operation.getRename();
-    return operation.hasSetQuota() || rename.getOldParent() != rename.getNewParent();
-  }
-
   /**
-   * Replies when no directory under a quota is delegated any more. From then on, the service checks
-   * the quota before anything is added.
+   * Holds back EDQUOT until nodes have returned their unused allowances; the client then asks once
+   * more. Holds back a change of limits until no node works under the earlier ones.
    */
-  private CompletableFuture<Reply> afterReturnToQuotas(int asker, Reply reply) {
-    List<Long> held = replica.read(names -> names.inodes().delegatedUnderQuotas());
-    return held.isEmpty()
-        ? CompletableFuture.completedFuture(reply)
-        : delegations
-            .afterReturn(asker, held, () -> CompletableFuture.completedFuture(reply))
-            .thenApply(returnedOrAway -> reply); // a node that is away adds nothing
+  private CompletableFuture<Reply> afterQuotaRecalls(int asker, Operation operation, Reply reply) {
+    if (reply.getErrno() == Errno.EDQUOT.code()) {
+      return allowances.makeRoomFor(operation).thenApply(made -> reply);
+    }
+    boolean changedLimits =
+        reply.getErrno() == 0
+            && (operation.hasSetQuota() || operation.hasRename())
+            && replica.<Boolean>read(names -> names.quotaHolders().changedLimits(operation));
+    if (!changedLimits) {
+      return CompletableFuture.completedFuture(reply);
+    }
+    List<Long> held = replica.read(names -> names.quotaHolders().recharged(operation));
+    CompletableFuture<Reply> done = CompletableFuture.completedFuture(reply);
+    return (held.isEmpty() ? done : delegations.afterReturn(asker, held, () -> done))
+        .thenCompose(returnedOrAway -> allowances.makeRoomFor(operation))
+        .thenApply(made -> reply); // a node that is away adds nothing
   }
 
   /** A node that cannot get a directory now is told so without a command. */
@@ -317,6 +332,7 @@ final class LeaderState implements AutoCloseable {
   @Override
   public void close() {
     delegations.close();
+    allowances.close();
     caches.close();
     if (lockNotices != null) {
       lockNotices.close();

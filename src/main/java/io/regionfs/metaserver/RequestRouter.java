@@ -104,7 +104,9 @@ final class RequestRouter {
   private CompletableFuture<Reply> query(LeaderState now, Request request) {
     queries.increment();
     CompletableFuture<Void> barrier =
-        metrics.timeBarrier(Proposals.barrier(log), System.nanoTime());
+        metrics
+            .timeBarrier(Proposals.barrier(log), System.nanoTime())
+            .thenCompose(passed -> now.allowances().before(request.getQuery()));
     return switch (request.getQuery().getQueryCase()) {
       case SPACE ->
           barrier.thenApply(passed -> now.members().space(request.getQuery().getSpaceAt()));

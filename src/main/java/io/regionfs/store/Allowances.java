@@ -217,8 +217,12 @@ public final class Allowances implements AutoCloseable {
 
   /** Whether a quota limits the region's memory. Asks the service if this is not known. */
   boolean isLimited(LentSlot region) {
-    if (service == null) {
+    AllowanceService metadata = service;
+    if (metadata == null) {
       return false;
+    }
+    if (metadata.isKnownLimited(region.inode())) {
+      return true;
     }
     if (!of(region).isUnlimited(version)) {
       giveBack(region);

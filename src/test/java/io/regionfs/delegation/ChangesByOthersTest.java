@@ -31,7 +31,7 @@ class ChangesByOthersTest {
     made = holder.create(directory, "f", FileType.FILE);
     file = made.inode();
     holder.metadata.sync();
-    assertThat(holder.metadata.isDelegated(file)).isTrue();
+    assertThat(holder.holds(file)).isTrue();
   }
 
   @AfterEach

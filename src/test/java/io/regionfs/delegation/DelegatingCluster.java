@@ -22,6 +22,7 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.testing.TimedOut;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -33,6 +34,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -97,6 +100,17 @@ final class DelegatingCluster implements AutoCloseable {
 
   private static InetSocketAddress loopback() {
     return new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
+  }
+
+  /** Returns when the condition holds. */
+  static void await(String what, BooleanSupplier condition) {
+    long end = System.nanoTime() + LONG_LEASE.toNanos();
+    while (!condition.getAsBoolean()) {
+      if (System.nanoTime() - end > 0) {
+        throw new TimedOut("still waiting for: " + what);
+      }
+      LockSupport.parkNanos(5_000_000);
+    }
   }
 
   /** Nobody reaches the service until {@link #heal}. */
@@ -173,6 +187,10 @@ final class DelegatingCluster implements AutoCloseable {
     long journalBytes() {
       File[] files = directory.toFile().listFiles((parent, file) -> file.startsWith(name + "."));
       return Stream.of(files).mapToLong(File::length).sum();
+    }
+
+    boolean holds(InodeId inode) {
+      return local != null && local.holds(inode);
     }
 
     /** Whether this node works by itself in some directories. */

@@ -31,10 +31,7 @@ public final class AllowanceCommands {
     this.quotas = inodes.quotas();
   }
 
-  /**
-   * Whether a quota limits the memory of this file. It does not for an inode that is not known: it
-   * is in a delegated directory, so it is under no quota, or it was removed.
-   */
+  /** Whether a quota limits the memory of this file. It does not for a file that was removed. */
   private boolean isLimited(long id) {
     Inode inode = inodes.find(id);
     return inode != null && quotas.limitBytes(inode);
@@ -79,7 +76,11 @@ public final class AllowanceCommands {
     Inode inode = inodes.get(ask.getInode());
     List<Quota> limiting = quotas.quotas(inode.quota, inode.uid);
     long now = quotas.allowances().of(inode);
-    long most = now + left(limiting);
+    if (!quotas.isEnforced()) { // the home has taken it from its HostAllowances
+      quotas.allow(inode, ask.getLeast(), false);
+      return reply(Allowance.newBuilder().setBytes(ask.getLeast()));
+    }
+    long most = now + quotas.left(limiting).bytes();
     long bytes = Math.max(now, ask.getHeld());
     if (ask.getLeast() <= Math.max(now, most)) {
       long ahead = Math.max(0, most - ask.getLeast()) / PART_AHEAD / STEP_AHEAD * STEP_AHEAD;
@@ -92,17 +93,15 @@ public final class AllowanceCommands {
             .setOthersAhead(bytes < ask.getLeast() && isAnyAhead(limiting)));
   }
 
-  /** How many bytes more the quotas allow; negative if they are exceeded. */
-  private static long left(List<Quota> quotas) {
-    return quotas.stream()
-        .filter(quota -> quota.maxBytes != 0)
-        .mapToLong(quota -> quota.maxBytes - quota.bytes)
-        .min()
-        .orElseThrow();
-  }
-
   /** Whether a home may soon give something back that counts for one of these quotas. */
   private boolean isAnyAhead(List<Quota> limiting) {
+    for (int node : inodes.delegations().busy()) {
+      if (nodes.isLiving(node)
+          && quotas.hosts().of(node, limiting::contains).stream()
+              .anyMatch(one -> one.getReserved().getBytes() > 0)) {
+        return true;
+      }
+    }
     return quotas.allowances().ahead().stream()
         .map(inodes::get)
         .filter(inode -> nodes.isLiving(inode.home()))

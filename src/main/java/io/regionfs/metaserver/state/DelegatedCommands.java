@@ -72,7 +72,12 @@ final class DelegatedCommands {
     }
     batch.getReturnedList().forEach(this::returned);
     holder.setIdle(batch.getIdle());
-    return FixedReplies.DONE;
+    if (!batch.hasAllowances()) {
+      return FixedReplies.DONE;
+    }
+    return Reply.newBuilder()
+        .setHostAllowances(inodes.quotas().hosts().renew(batch.getNode(), batch.getAllowances()))
+        .build();
   }
 
   /** A directory is returned with the files that have their names in it. */
@@ -98,7 +103,7 @@ final class DelegatedCommands {
     int node = acquire.getNode();
     DirectoryTree tree =
         living && inodes.find(acquire.getDirectory()) instanceof Directory top && !isRoot(top)
-            ? DirectoryTree.delegableTo(node, inodes, top, false)
+            ? DirectoryTree.delegableTo(acquire, inodes, top, false)
             : null;
     if (tree == null || !delegations.add(tree.numbers(), node, acquire.getJournal())) {
       return Reply.newBuilder().setAcquired(Acquired.getDefaultInstance()).build();
@@ -121,7 +126,9 @@ final class DelegatedCommands {
         || !(inodes.find(id) instanceof Directory directory)) {
       throw new RefusedException(Errno.ENOENT, "directory " + id + " is not delegated to the node");
     }
-    return Reply.newBuilder().setPart(DirectoryTree.whole(inodes, directory).record()).build();
+    return Reply.newBuilder()
+        .setPart(DirectoryTree.whole(inodes, directory).record(inodes.quotas()))
+        .build();
   }
 
   /** Directories of an earlier run, whose journal nobody has, are returned without one. */
@@ -209,7 +216,7 @@ final class DelegatedCommands {
   private List<Long> heldWithin(Acquire acquire) {
     DirectoryTree tree =
         inodes.find(acquire.getDirectory()) instanceof Directory top
-            ? DirectoryTree.delegableTo(acquire.getNode(), inodes, top, true)
+            ? DirectoryTree.delegableTo(acquire, inodes, top, true)
             : null;
     return tree == null
         ? List.of()

@@ -21,6 +21,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The part of the namespace that is delegated to a node, for this node. It applies commands exactly
@@ -67,11 +68,13 @@ public final class DelegatedNamespace {
   public void add(DelegatedPart part) {
     part.getInodesList().forEach(inode -> InodeRecords.restore(namespace, inode));
     part.getEntriesList().forEach(entries -> InodeRecords.restore(namespace, entries));
+    // New files have to know their quota. The limits are the service's business.
+    part.getLimitedList().forEach(id -> inodes.quotas().ofDirectory(id).maxInodes = Long.MAX_VALUE);
   }
 
   /** What is here of a directory and below it, as the service would record it. */
   DelegatedPart record(long directory) {
-    return DirectoryTree.whole(inodes, inodes.directory(directory)).record();
+    return DirectoryTree.whole(inodes, inodes.directory(directory)).record(inodes.quotas());
   }
 
   public int count() {
@@ -140,11 +143,37 @@ public final class DelegatedNamespace {
   /** The first name of a file may be given here, but no further ones. */
   private boolean covers(Link link) {
     Inode inode = inodes.find(link.getInode());
-    return knows(link.getParent()) && inode != null && inode.links == 0;
+    return knows(link.getParent())
+        && inode != null
+        && inode.links == 0
+        && staysUnder(inode.quota, link.getParent());
   }
 
   private boolean covers(Rename rename) {
-    return knows(rename.getOldParent()) && knows(rename.getNewParent());
+    return knows(rename.getOldParent())
+        && knows(rename.getNewParent())
+        && (!holds(rename.getOldParent())
+            || staysUnder(within(rename.getOldParent()), rename.getNewParent()));
+  }
+
+  /** Only the service knows whether another quota has room for what gets a name under it. */
+  private boolean staysUnder(long quota, long parent) {
+    return !holds(parent) || within(parent) == quota;
+  }
+
+  private long within(long directory) {
+    return inodes.find(directory) instanceof Directory found ? inodes.quotas().within(found) : 0;
+  }
+
+  /** The quotas that a new inode counts for. */
+  public QuotaScope scopeOf(Create create) {
+    return new QuotaScope(within(create.getParent()), create.getUid());
+  }
+
+  /** The quotas that an inode counts for; null if the inode is not here. */
+  public @Nullable QuotaScope scopeOf(long id) {
+    Inode inode = inodes.find(id);
+    return inode == null ? null : new QuotaScope(inode.quota, inode.uid);
   }
 
   /** The directories in which a command changes names. */
@@ -292,6 +321,10 @@ public final class DelegatedNamespace {
       if (inode != null) {
         inodes.table().remove(inode);
         inodes.layouts().remove(inode.layout());
+        Quota own = inodes.quotas().find(id);
+        if (own != null) {
+          inodes.quotas().remove(own);
+        }
       }
     }
   }

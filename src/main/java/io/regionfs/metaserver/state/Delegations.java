@@ -20,6 +20,11 @@ public final class Delegations {
   private final TreeMap<Integer, Holder> holders = new TreeMap<>();
 
   private final InodeHolders byInode = new InodeHolders();
+  private final HostAllowances allowances;
+
+  Delegations(HostAllowances allowances) {
+    this.allowances = allowances;
+  }
 
   /** A node to which directories are or were delegated. */
   static final class Holder {
@@ -93,6 +98,14 @@ public final class Delegations {
     return holder == null || holder.idle;
   }
 
+  /** The nodes that may have carried out commands which the service does not know yet. */
+  List<Integer> busy() {
+    return holders.values().stream()
+        .filter(holder -> holder.journal != 0 && !holder.idle)
+        .map(holder -> holder.node)
+        .toList();
+  }
+
   Holder holderOf(int node) {
     return holders.computeIfAbsent(node, Holder::new);
   }
@@ -103,8 +116,13 @@ public final class Delegations {
    * @return false, and nothing is delegated, if the journal was closed
    */
   boolean add(List<Long> inodes, int node, long journal) {
-    if (!holderOf(node).useJournal(journal)) {
+    Holder holder = holderOf(node);
+    boolean sameJournal = holder.hasJournal(journal);
+    if (!holder.useJournal(journal)) {
       return false;
+    }
+    if (!sameJournal) {
+      allowances.end(node);
     }
     inodes.forEach(inode -> add(inode, node));
     return true;
@@ -142,11 +160,14 @@ public final class Delegations {
     Holder holder = holders.get(node);
     if (holder != null && holder.idle) {
       release(node);
+    } else if (!holdsAny(node)) {
+      allowances.end(node);
     }
   }
 
-  /** Frees the directories of a node, and closes its journal. */
+  /** Frees the directories and allowances of a node, and closes its journal. */
   void release(int node) {
+    allowances.end(node);
     Holder holder = holderOf(node);
     Arrays.stream(of(node).toArray()).forEach(byInode::remove);
     holder.closedJournal = holder.journal == 0 ? holder.closedJournal : holder.journal;

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.proto.Acquire;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.SnapshotEntries;
 import java.util.ArrayDeque;
@@ -39,11 +40,13 @@ final class DirectoryTree {
    * @param orHeld whether parts of it may be delegated to the node already
    */
   static @Nullable DirectoryTree delegableTo(
-      int node, Inodes inodes, Directory top, boolean orHeld) {
+      Acquire acquire, Inodes inodes, Directory top, boolean orHeld) {
+    int node = acquire.getNode();
     Predicate<Inode> delegable =
         inode ->
             (orHeld && inodes.delegations().holder(inode.id) == node)
-                || isDelegable(node, inodes, inode);
+                || (isDelegable(node, inodes, inode)
+                    && (acquire.getTakesAllowances() || !inodes.quotas().coverAny(inode)));
     List<Inode> all = new ArrayList<>();
     Deque<Directory> next = new ArrayDeque<>();
     next.add(top);
@@ -90,7 +93,6 @@ final class DirectoryTree {
         && known
         && named
         && !inodes.delegations().isDelegated(inode.id)
-        && !inodes.quotas().coverAny(inode)
         && !PlacementXattrs.hasReplicas(inode)
         && PlacementXattrs.stripe(inode).isEmpty()
         && !inode.layout().hasSeveralParts()
@@ -119,10 +121,13 @@ final class DirectoryTree {
   }
 
   /** Everything that the service knows of the tree. */
-  DelegatedPart record() {
+  DelegatedPart record(Quotas quotas) {
     DelegatedPart.Builder part = DelegatedPart.newBuilder();
     for (Inode inode : all) {
       part.addInodes(inode.record());
+      if (quotas.isLimited(inode.id)) {
+        part.addLimited(inode.id);
+      }
       if (inode instanceof Directory directory && !directory.isEmpty()) {
         SnapshotEntries.Builder entries = part.addEntriesBuilder().setDirectory(directory.id);
         directory.visitAfter(

@@ -2,6 +2,7 @@ package io.regionfs.metaserver.state;
 
 import io.regionfs.proto.AddReplica;
 import io.regionfs.proto.Export;
+import io.regionfs.proto.HostAllowanceList;
 import io.regionfs.proto.SnapshotAllowance;
 import io.regionfs.proto.SnapshotDead;
 import io.regionfs.proto.SnapshotDelegations;
@@ -50,6 +51,9 @@ final class GlobalRecords {
     for (SnapshotAllowance allowance : quotas.allowances().records()) {
       records.add(SnapshotRecord.newBuilder().setAllowance(allowance).build());
     }
+    for (HostAllowanceList ofNode : quotas.hosts().records()) {
+      records.add(SnapshotRecord.newBuilder().setHostAllowances(ofNode).build());
+    }
     return records;
   }
 
@@ -76,6 +80,8 @@ final class GlobalRecords {
       case DELEGATIONS -> namespace.inodes().delegations().restore(record.getDelegations());
       case QUOTA -> namespace.inodes().quotas().add(new Quota(record.getQuota()));
       case ALLOWANCE -> namespace.inodes().quotas().allowances().restore(record.getAllowance());
+      case HOST_ALLOWANCES ->
+          namespace.inodes().quotas().hosts().restore(record.getHostAllowances());
       case SESSION -> namespace.replyCache().restore(record.getSession());
       case DEAD -> {
         SnapshotDead dead = record.getDead();

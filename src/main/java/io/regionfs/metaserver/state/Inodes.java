@@ -35,8 +35,8 @@ public final class Inodes {
   private final Interner<Xattrs> sharedXattrs = new Interner<>();
   private final Interner<ByteString> sharedBytes = new Interner<>();
   private final Exports exports = new Exports();
-  private final Delegations delegations = new Delegations();
   private final Quotas quotas = new Quotas();
+  private final Delegations delegations = new Delegations(quotas.hosts());
   private @Nullable Set<Long> removed;
   private long lastId;
 
@@ -65,18 +65,6 @@ public final class Inodes {
 
   public Quotas quotas() {
     return quotas;
-  }
-
-  /** The delegated directories that are under a quota, or have one. */
-  public List<Long> delegatedUnderQuotas() {
-    return quotas.isEmpty() || delegations.isEmpty()
-        ? List.of()
-        : delegations
-            .nodes()
-            .boxed()
-            .flatMap(node -> directoriesDelegatedTo(node).stream())
-            .filter(id -> find(id) instanceof Directory found && quotas.within(found) != 0)
-            .toList();
   }
 
   /** The directories that are delegated to a node, without their files. */

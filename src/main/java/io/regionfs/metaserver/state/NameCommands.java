@@ -98,7 +98,7 @@ final class NameCommands {
     }
     return inode.isDirectory()
             && nodes.isLiving(create.getDelegateTo())
-            && !inodes.quotas().coverAny(inode)
+            && (create.getTakesAllowances() || !inodes.quotas().coverAny(inode))
             && !PlacementXattrs.hasReplicas(inode)
             && PlacementXattrs.stripe(inode).isEmpty()
         ? delegated(inode, create, reply)

@@ -270,20 +270,21 @@ public final class Namespace {
   }
 
   /**
-   * Finds the highest directory at or above this one that can be delegated to a node with
+   * Finds the highest directory at or above the wanted one that can be delegated to a node with
    * everything below it; 0 if there is none. The root is never delegated. The node may have parts
    * of this directory already, but not of higher ones.
    *
    * @param free whether a directory can be the highest one
    * @param shared whether other nodes need this directory too often
    */
-  public long largestDelegable(int node, long directory, LongPredicate free, LongPredicate shared) {
+  public long largestDelegable(Acquire acquire, LongPredicate free, LongPredicate shared) {
+    long directory = acquire.getDirectory();
     long chosen = 0;
     long id = directory;
     while (id != InodeId.ROOT.value()
         && free.test(id)
         && inodes.find(id) instanceof Directory top) {
-      DirectoryTree tree = DirectoryTree.delegableTo(node, inodes, top, id == directory);
+      DirectoryTree tree = DirectoryTree.delegableTo(acquire, inodes, top, id == directory);
       if (tree == null || tree.directories().stream().anyMatch(shared::test)) {
         break;
       }
@@ -429,6 +430,10 @@ public final class Namespace {
 
   public LockCommands locks() {
     return locks;
+  }
+
+  public QuotaHolders quotaHolders() {
+    return new QuotaHolders(inodes, nodes);
   }
 
   public AllowanceCommands allowances() {

@@ -79,12 +79,11 @@ final class Quota {
     return new Use(inodes, bytes);
   }
 
-  boolean hasRoomFor(Use more) {
-    return hasRoom(inodes, more.inodes(), maxInodes) && hasRoom(bytes, more.bytes(), maxBytes);
-  }
-
-  private static boolean hasRoom(long used, long more, long limit) {
-    return limit == 0 || more <= 0 || used + more <= limit;
+  /** How much more the limits allow; negative if they are exceeded. */
+  Use left() {
+    return new Use(
+        maxInodes == 0 ? Use.ANY.inodes() : maxInodes - inodes,
+        maxBytes == 0 ? Use.ANY.bytes() : maxBytes - bytes);
   }
 
   String explain() {
@@ -118,6 +117,19 @@ final class Quota {
   /** A number of inodes, and of bytes that their homes may use for them. */
   record Use(long inodes, long bytes) {
     static final Use NONE = new Use(0, 0);
+    static final Use ONE_INODE = new Use(1, 0);
+
+    /** The room where there is no limit. */
+    static final Use ANY = new Use(Long.MAX_VALUE, Long.MAX_VALUE);
+
+    /** Whether so much room is enough. What needs no room fits always. */
+    boolean fitsInto(Use room) {
+      return (inodes <= 0 || inodes <= room.inodes) && (bytes <= 0 || bytes <= room.bytes);
+    }
+
+    Use min(Use other) {
+      return new Use(Math.min(inodes, other.inodes), Math.min(bytes, other.bytes));
+    }
 
     Use plus(Use other) {
       return new Use(inodes + other.inodes, bytes + other.bytes);

@@ -20,6 +20,7 @@ public final class Quotas {
   private final TreeMap<Long, Quota> ofDirectories = new TreeMap<>();
   private final TreeMap<Integer, Quota> ofUsers = new TreeMap<>();
   private final Allowances allowances = new Allowances();
+  private final HostAllowances hosts = new HostAllowances(this);
 
   /** Changes with the limits, and when files come under a quota that limits their memory. */
   private long version;
@@ -43,9 +44,13 @@ public final class Quotas {
     return allowances;
   }
 
+  HostAllowances hosts() {
+    return hosts;
+  }
+
   /**
    * A node has told programs already that its commands in delegated directories are done. So these
-   * are not refused.
+   * are not refused. The node has kept them within its {@link HostAllowances}.
    */
   void enforce(boolean enforced) {
     this.enforced = enforced;
@@ -160,12 +165,22 @@ public final class Quotas {
    */
   void checkRoom(long nearest, int user) {
     if (!isEmpty()) {
-      quotas(nearest, user).forEach(quota -> checkRoom(quota, new Use(1, 0)));
+      quotas(nearest, user).forEach(quota -> checkRoom(quota, Use.ONE_INODE));
     }
   }
 
+  /** What is neither used nor reserved for a node; negative if the quota is exceeded. */
+  Use left(Quota quota) {
+    return quota.left().minus(hosts.reservedOf(quota));
+  }
+
+  /** What all of these quotas have left. */
+  Use left(List<Quota> limiting) {
+    return limiting.stream().map(this::left).reduce(Use.ANY, Use::min);
+  }
+
   void checkRoom(Quota quota, Use more) {
-    if (enforced && !quota.hasRoomFor(more)) {
+    if (enforced && !more.fitsInto(left(quota))) {
       throw new RefusedException(Errno.EDQUOT, "the quota is used up: " + quota.explain());
     }
   }
@@ -271,5 +286,6 @@ public final class Quotas {
       all().forEach(quota -> quota.addTo(print));
       allowances.addTo(print);
     }
+    hosts.addTo(print);
   }
 }

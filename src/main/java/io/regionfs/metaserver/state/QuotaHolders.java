@@ -1,0 +1,113 @@
+package io.regionfs.metaserver.state;
+
+import io.regionfs.metaserver.state.Quota.Use;
+import io.regionfs.proto.Create;
+import io.regionfs.proto.HostAllowance;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Rename;
+import io.regionfs.proto.RequestAllowance;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Finds what the leader has to recall from nodes because of quotas. Changes nothing. */
+public final class QuotaHolders {
+  private final Inodes inodes;
+  private final Quotas quotas;
+  private final Nodes nodes;
+
+  QuotaHolders(Inodes inodes, Nodes nodes) {
+    this.inodes = inodes;
+    this.quotas = inodes.quotas();
+    this.nodes = nodes;
+  }
+
+  /** The living nodes that may have changed the use of a quota without the service's knowledge. */
+  public List<Integer> busy() {
+    return quotas.isEmpty()
+        ? List.of()
+        : inodes.delegations().busy().stream().filter(nodes::isLiving).toList();
+  }
+
+  /** Whether statfs(2) of an inode may show a quota. A new inode may not be known here yet. */
+  public boolean mayShowQuota(long id) {
+    Inode inode = inodes.find(id);
+    return inode == null ? id != 0 : inode.quota != 0 || quotas.isLimited(id);
+  }
+
+  /** Whether a quota has too little left for what a home needs. */
+  public boolean lacksRoom(RequestAllowance ask) {
+    return !lackingRoom(ask).isEmpty();
+  }
+
+  /** The allowances of a node that may keep a command from finding room. */
+  public List<HostAllowance> inTheWayOf(Operation operation, int node) {
+    Predicate<Quota> needed =
+        switch (operation.getOperationCase()) {
+          case CREATE -> lackingRoom(operation.getCreate())::contains;
+          case REQUEST_ALLOWANCE -> lackingRoom(operation.getRequestAllowance())::contains;
+          default -> quota -> true;
+        };
+    return quotas.hosts().of(node, needed);
+  }
+
+  private List<Quota> lackingRoom(Create create) {
+    return inodes.find(create.getParent()) instanceof Directory parent
+        ? lackingRoom(quotas.quotas(quotas.within(parent), create.getUid()), Use.ONE_INODE)
+        : List.of();
+  }
+
+  private List<Quota> lackingRoom(RequestAllowance ask) {
+    Inode inode = inodes.find(ask.getInode());
+    return inode == null
+        ? List.of()
+        : lackingRoom(
+            quotas.quotas(inode.quota, inode.uid), new Use(0, ask.getLeast() - ask.getHeld()));
+  }
+
+  private List<Quota> lackingRoom(List<Quota> all, Use more) {
+    return all.stream().filter(quota -> !more.fitsInto(quotas.left(quota))).toList();
+  }
+
+  /** Whether a command that was just carried out may have changed the limits of delegated files. */
+  public boolean changedLimits(Operation operation) {
+    return operation.hasSetQuota() || !movedDirectories(operation.getRename()).isEmpty();
+  }
+
+  /** The delegated directories that such a command may have put under other quotas. */
+  public List<Long> recharged(Operation operation) {
+    List<Directory> tops = movedDirectories(operation.getRename());
+    if (inodes.find(operation.getSetQuota().getDirectory()) instanceof Directory limited) {
+      tops.add(limited);
+    }
+    return inodes
+        .delegations()
+        .nodes()
+        .boxed()
+        .flatMap(node -> inodes.directoriesDelegatedTo(node).stream())
+        .filter(
+            id ->
+                inodes.find(id) instanceof Directory held
+                    && tops.stream().anyMatch(top -> inodes.isWithin(held, top)))
+        .toList();
+  }
+
+  /** The directories that a rename has moved to another quota. */
+  private List<Directory> movedDirectories(Rename rename) {
+    List<Directory> moved = new ArrayList<>();
+    if (inodes.find(rename.getOldParent()) instanceof Directory from
+        && inodes.find(rename.getNewParent()) instanceof Directory to
+        && quotas.within(from) != quotas.within(to)) {
+      addDirectory(moved, to.find(rename.getNewName()));
+      addDirectory(moved, from.find(rename.getOldName())); // of an exchange
+    }
+    return moved;
+  }
+
+  private void addDirectory(List<Directory> directories, @Nullable Entry entry) {
+    if (entry != null && inodes.of(entry) instanceof Directory directory) {
+      directories.add(directory);
+    }
+  }
+}

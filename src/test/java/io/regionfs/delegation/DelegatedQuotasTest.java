@@ -1,0 +1,242 @@
+package io.regionfs.delegation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.delegation.DelegatingCluster.Node;
+import io.regionfs.meta.AllowanceService.Allowance;
+import io.regionfs.meta.QuotaLimits;
+import io.regionfs.meta.QuotaReport;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.proto.QuotasChecked;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Nodes work by themselves under quotas, and the limits stay exact. */
+@SuppressWarnings("NullAway.Init") // set before each test
+class DelegatedQuotasTest {
+  private static final int PAGE = 4096;
+
+  /** The owner of the files that {@link Node#create} makes. */
+  private static final int USER = 7;
+
+  private DelegatingCluster cluster;
+  private Node one;
+  private Node other;
+  private InodeId top;
+
+  @BeforeEach
+  void start(@TempDir Path directory) throws IOException {
+    cluster = new DelegatingCluster(directory, Duration.ofSeconds(4));
+    one = cluster.node("one", true);
+    other = cluster.node("other", false);
+    top = mkdir(other, InodeId.ROOT, "top");
+  }
+
+  @AfterEach
+  void stop() {
+    cluster.close();
+  }
+
+  private static InodeId mkdir(Node node, InodeId parent, String name) {
+    return node.create(parent, name, FileType.DIRECTORY).inode();
+  }
+
+  private static InodeId file(Node node, InodeId parent, String name) {
+    return node.create(parent, name, FileType.FILE).inode();
+  }
+
+  private static Allowance grow(Node home, InodeId file, long from, long to) {
+    return home.metadata.allowances(home.id(), home.metadata).request(file, from, to, to);
+  }
+
+  private void limit(boolean ofUser, long files, long bytes) {
+    other.metadata.setQuota(new QuotaLimits(ofUser ? null : top, ofUser ? USER : 0, files, bytes));
+    DelegatingCluster.await(
+        "all nodes know the quota", () -> other.metadata.quotas().unaware().isEmpty());
+  }
+
+  private void assertUse(long files, long bytes) {
+    assertThat(other.metadata.quotas().quotas().get(0))
+        .extracting(QuotaReport.Use::files, QuotaReport.Use::bytes)
+        .containsExactly(files, bytes);
+    QuotasChecked checked = other.metadata.checkQuotas(false);
+    assertThat(checked.getDifferencesList()).isEmpty();
+    assertThat(checked.getMisplaced()).isZero();
+  }
+
+  /** Creates files until a quota refuses one. Returns how many there was room for. */
+  private static int fill(Node node, InodeId parent, String prefix) {
+    for (int i = 0; i < 1000; i++) {
+      try {
+        file(node, parent, prefix + i);
+      } catch (FsException e) {
+        assertThat(e.errno()).isEqualTo(Errno.EDQUOT);
+        return i;
+      }
+    }
+    throw new AssertionError("no limit");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void smallFilesWaitForNoCommit(boolean ofUser) {
+    limit(ofUser, 100_000, 1L << 30);
+    InodeId work = mkdir(one, top, "work");
+    grow(one, file(one, work, "first"), 0, PAGE);
+    int calls = cluster.calls.get();
+    long start = System.nanoTime();
+
+    for (int i = 0; i < 300; i++) {
+      InodeId file = file(one, work, "f" + i);
+      assertThat(grow(one, file, 0, PAGE).bytes()).isEqualTo(PAGE);
+      assertThat(one.metadata.lookup(work, Name.of("f" + i))).isNotNull();
+    }
+    for (int i = 0; i < 100; i++) {
+      one.metadata.unlink(work, Name.of("f" + i));
+    }
+
+    // Each wait would be a call. Without one, a batch goes every 50 ms, or when it is full.
+    long gathered = Duration.ofNanos(System.nanoTime() - start).toMillis() / 50;
+    assertThat((long) cluster.calls.get() - calls).isLessThanOrEqualTo(gathered + 6);
+    assertUse(ofUser ? 203 : 202, 201 * PAGE);
+    assertThat(cluster.holder(work)).isEqualTo(one.id().value());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void unusedInodesAreRecalledBeforeAnybodyIsRefused(boolean ofUser) {
+    limit(ofUser, ofUser ? 101 : 100, 0);
+    InodeId work = mkdir(one, top, "work");
+    file(one, work, "a");
+
+    assertThat(fill(other, top, "f")).isEqualTo(98);
+    assertThat(cluster.holder(work)).isEqualTo(one.id().value());
+
+    one.metadata.unlink(work, Name.of("a")); // the service has not heard of it
+    assertThat(fill(other, top, "g")).isEqualTo(1);
+    assertThat(fill(one, work, "h")).isZero();
+  }
+
+  @Test
+  void unusedBytesAreRecalledBeforeAnybodyIsRefused() {
+    limit(false, 0, 100 * PAGE);
+    InodeId work = mkdir(one, top, "work");
+    InodeId small = file(one, work, "small");
+    grow(one, small, 0, PAGE);
+    InodeId large = file(other, top, "large");
+
+    assertThat(grow(other, large, 0, 99 * PAGE).bytes()).isEqualTo(99 * PAGE);
+    assertThat(grow(one, small, PAGE, 2 * PAGE).bytes()).isEqualTo(PAGE);
+    grow(one, small, 0, 0);
+    assertThat(grow(other, large, 99 * PAGE, 100 * PAGE).bytes()).isEqualTo(100 * PAGE);
+    assertUse(3, 100 * PAGE);
+  }
+
+  @Test
+  void theServiceAllowsTheMemoryOfALargeFile() {
+    limit(false, 0, 64 << 20);
+    InodeId work = mkdir(one, top, "work");
+
+    assertThat(grow(one, file(one, work, "a"), 0, 64 << 20))
+        .extracting(Allowance::bytes, Allowance::unlimited)
+        .containsExactly(64L << 20, false);
+    assertThat(cluster.holder(work)).isEqualTo(one.id().value());
+  }
+
+  @Test
+  void hostsThatWorkAtOnceUseExactlyTheLimit() throws IOException {
+    Node third = cluster.node("third", true);
+    limit(false, 503, 0);
+    Map<Node, InodeId> places =
+        Map.of(
+            one,
+            mkdir(one, top, "a"),
+            other,
+            mkdir(other, top, "b"),
+            third,
+            mkdir(third, top, "c"));
+
+    int made =
+        places.entrySet().stream()
+            .map(
+                place ->
+                    CompletableFuture.supplyAsync(
+                        () -> fill(place.getKey(), place.getValue(), "f"),
+                        task -> new Thread(task).start()))
+            .toList()
+            .stream()
+            .mapToInt(CompletableFuture::join)
+            .sum();
+
+    assertThat(made).isEqualTo(500);
+    assertUse(503, 0);
+  }
+
+  @Test
+  void aKilledNodeLeaksNothing() throws IOException {
+    limit(false, 100, 100 * PAGE);
+    InodeId work = mkdir(one, top, "work");
+    grow(one, file(one, work, "a"), 0, PAGE);
+    grow(one, file(one, work, "b"), 0, PAGE);
+
+    one.killAndRestart();
+
+    assertUse(3, 2 * PAGE);
+    assertThat(grow(other, file(other, top, "c"), 0, 98 * PAGE).bytes()).isEqualTo(98 * PAGE);
+    assertThat(fill(other, top, "f")).isEqualTo(96);
+  }
+
+  @Test
+  void aLowerLimitHoldsAtOnce() {
+    limit(true, 10_000, 0);
+    InodeId work = mkdir(one, top, "work");
+    file(one, work, "a");
+
+    limit(true, 5, 0);
+
+    assertThat(fill(one, work, "f")).isEqualTo(2);
+  }
+
+  @Test
+  void aDirectoryThatMovesUnderAQuotaIsLimitedAtOnce() {
+    limit(false, 5, 0);
+    InodeId outer = mkdir(other, InodeId.ROOT, "outer");
+    InodeId work = mkdir(one, outer, "work");
+
+    other.metadata.rename(InodeId.ROOT, Name.of("outer"), top, Name.of("outer"), 0);
+
+    assertThat(fill(one, work, "f")).isEqualTo(3);
+  }
+
+  @Test
+  void aDirectoryWithAQuotaIsDelegatedAndKeepsItsBorder() {
+    InodeId inner = mkdir(other, top, "inner");
+    other.metadata.setQuota(new QuotaLimits(inner, 0, 200L, 0L));
+    int made = 0;
+    while (cluster.holder(inner) == 0 && made < 100) {
+      file(one, inner, "f" + made++);
+    }
+    assertThat(cluster.holder(inner)).isEqualTo(one.id().value());
+    file(one, top, "outside");
+
+    assertThat(fill(one, inner, "g")).isEqualTo(200 - made);
+    assertThatThrownBy(() -> one.metadata.rename(top, Name.of("outside"), inner, Name.of("x"), 0))
+        .isInstanceOfSatisfying(
+            FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EDQUOT));
+    assertUse(200, 0);
+  }
+}
