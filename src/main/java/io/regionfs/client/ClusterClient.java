@@ -3,26 +3,21 @@ package io.regionfs.client;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.data.FollowingRegions;
-import io.regionfs.data.RemoteOptions;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.fs.Coherence;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.FsOptions;
 import io.regionfs.fs.Lifetime;
-import io.regionfs.fs.NodeLease;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
-import io.regionfs.meta.MetadataClientOptions;
-import io.regionfs.meta.RecallHandler;
-import io.regionfs.meta.Replicas;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcServer;
-import io.regionfs.rpc.darpc.DarpcTransport;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
 import io.regionfs.verbs.disni.FabricSelection;
@@ -46,7 +41,6 @@ import java.util.function.Consumer;
  * program ends without closing this object, the object closes itself.
  */
 public final class ClusterClient implements AutoCloseable {
-  private static final Duration ATTEMPT = Duration.ofSeconds(5);
 
   /**
    * After this time without any answer, the address of the service is taken for a wrong one. It is
@@ -54,74 +48,37 @@ public final class ClusterClient implements AutoCloseable {
    */
   private static final Duration SILENCE = Duration.ofSeconds(6);
 
-  /** The length of a lease. After this time, the service knows that the program has ended. */
-  private static final Duration LAST_CALLS = Duration.ofSeconds(10);
-
   private final Lifetimes lifetimes = new Lifetimes();
   private final AtomicBoolean closed = new AtomicBoolean();
   private volatile Runnable first = () -> {};
   private final Thread atExit = new Thread(this::close, "regionfs-exit");
-  private final Fabric fabric;
-  private final MetadataClient metadata;
+  private final Session session;
   private final RemoteRegions regions;
   private final LentBuffers lent;
-  private final Membership membership;
   private final RegionFileSystem files;
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private ClusterClient(ClientOptions options) throws IOException, InterruptedException {
     boolean joined = false;
     try {
-      ClusterSecret secret = ClusterSecret.in(options.secretFile());
-      if (secret.isOfReadOnlyHost() && !options.readOnly()) {
-        throw new IOException(
-            options.secretFile() + " is the secret of read-only hosts: join read-only");
-      }
-      InetAddress address = Addresses.towards(options.metadata().get(0));
-      FabricSelection selection = ProcessDevice.choose(options, address, secret);
-      fabric = lifetimes.add("fabric", selection.open(secret));
-      DarpcTransport transport =
-          lifetimes.add("calls", RpcTransports.over(selection, secret, options.readOnly()));
-      ServiceProbe.awaitService(transport, options.metadata(), SILENCE);
-      Replicas replicas =
-          lifetimes.add("metadata calls", Replicas.at(options.metadata(), transport));
-      metadata =
-          lifetimes.add(
-              "metadata",
-              new MetadataClient(replicas, new MetadataClientOptions(ATTEMPT, options.timeout())));
-      RecallHandler recalls = lifetimes.add("recalls", new RecallHandler(metadata));
+      Transports transports = openTransports(lifetimes, options);
+      Fabric fabric = transports.fabric();
+      ServiceProbe.awaitService(transports.calls(), options.metadata(), SILENCE);
+      MetadataClient metadata = transports.metadata(options.metadata());
       lent = lifetimes.add("lent buffers", new LentBuffers(fabric, metadata));
-      RpcServer server =
-          lifetimes.add(
-              "listener",
-              Listening.serve(
-                  transport,
-                  new InetSocketAddress(selection.address(), 0),
-                  new ClientCalls(recalls, lent, options.readOnly())));
-      FabricListener memory =
-          lifetimes.add("memory", fabric.listen(new InetSocketAddress(selection.address(), 0)));
+      session = lifetimes.add("membership", join(transports, metadata, lent, options));
       regions =
           lifetimes.add(
               "regions",
-              new RemoteRegions(
-                  metadata,
-                  fabric,
-                  transport,
-                  new RemoteOptions(RemoteOptions.defaults().attempt(), options.timeout())));
-      membership =
-          lifetimes.add("membership", join(options, metadata, server.address(), memory.address()));
+              new RemoteRegions(metadata, fabric, transports.calls(), transports.remoteOptions()));
+      lifetimes.add("membership", session); // leaves before the connections to homes are closed
       files =
-          lifetimes.add(
-              "files",
-              new RegionFileSystem(
-                  metadata,
-                  new FollowingRegions(regions, metadata),
-                  membership.node(),
-                  new FsOptions(fabric.description(), false, Coherence.NONE, Lifetime.FILE, true),
-                  new NodeLease(membership::areLocksHeld, membership::lostLeases)));
+          session.openFiles(
+              new FollowingRegions(regions, metadata),
+              new FsOptions(fabric.description(), false, Coherence.NONE, Lifetime.FILE, true));
       Membership.Load nothing = new Membership.Load(0, 0, 0, fabric.description());
-      membership.start(() -> nothing, new Duties(files));
-      lifetimes.add("last calls", () -> metadata.giveUpAfter(LAST_CALLS));
+      session.membership().start(() -> nothing, new Duties(files));
+      session.limitLastCalls();
       joined = true;
     } finally {
       if (!joined) {
@@ -150,41 +107,47 @@ public final class ClusterClient implements AutoCloseable {
     }
   }
 
-  @MustBeClosed
-  private static Membership join(
-      ClientOptions options,
-      MetadataClient metadata,
-      InetSocketAddress address,
-      InetSocketAddress memory)
+  private static Transports openTransports(Lifetimes lifetimes, ClientOptions options)
       throws IOException {
-    long key = new SecureRandom().nextLong() | 1;
-    String name = options.name();
-    if (name != null) {
-      return joinAs(name, key, options, metadata, address, memory);
+    ClusterSecret secret = ClusterSecret.in(options.secretFile());
+    if (secret.isOfReadOnlyHost() && !options.readOnly()) {
+      throw new IOException(
+          options.secretFile() + " is the secret of read-only hosts: join read-only");
     }
-    String host = Addresses.hostName();
-    String made = host + "-" + ProcessHandle.current().pid();
-    try {
-      return joinAs(made, key, options, metadata, address, memory);
-    } catch (FsException e) {
-      if (e.errno() != Errno.EEXIST) {
-        throw e;
-      }
-      return joinAs(
-          made + "-" + Integer.toHexString((int) key), key, options, metadata, address, memory);
-    }
+    InetAddress address = Addresses.towards(options.metadata().get(0));
+    FabricSelection selection = ProcessDevice.choose(options, address, secret);
+    return Transports.open(lifetimes, selection, secret, options.readOnly(), options.timeout());
   }
 
-  @MustBeClosed
-  private static Membership joinAs(
-      String name,
-      long key,
-      ClientOptions options,
-      MetadataClient metadata,
-      InetSocketAddress address,
-      InetSocketAddress memory) {
-    return Membership.join(
-        metadata, new Membership.Identity(name, key, address, memory, options.readOnly(), true));
+  /** Listens for recalls and for what other hosts ask of lent buffers, and joins. */
+  @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
+  private static Session join(
+      Transports transports, MetadataClient metadata, LentBuffers lent, ClientOptions options)
+      throws IOException {
+    RpcDispatcher dispatcher = new RpcDispatcher(false, options.readOnly());
+    dispatcher.connectHome(lent);
+    dispatcher.connectActivity(
+        (request, responder) ->
+            responder.reply(Refusal.of(Errno.ENXIO, "a program without a mount is here")));
+    InetSocketAddress anyPort = new InetSocketAddress(transports.selection().address(), 0);
+    RpcServer calls =
+        transports
+            .lifetimes()
+            .add("listener", Listening.serve(transports.calls(), anyPort, dispatcher));
+    FabricListener memory =
+        transports.lifetimes().add("memory", transports.fabric().listen(anyPort));
+    long key = new SecureRandom().nextLong() | 1;
+    String name =
+        options.name() == null
+            ? Addresses.hostName() + "-" + ProcessHandle.current().pid()
+            : options.name();
+    return Session.join(
+        transports,
+        metadata,
+        dispatcher,
+        new Membership.Identity(
+            name, key, calls.address(), memory.address(), options.readOnly(), true),
+        options.name() == null ? name + "-" + Integer.toHexString((int) key) : null);
   }
 
   /** Does what the metadata service asks of this program. */
@@ -224,19 +187,19 @@ public final class ClusterClient implements AutoCloseable {
       Caller caller,
       Consumer<Runnable> command)
       throws IOException {
-    return lent.lend(memory, directory, name, mode, caller, membership.node(), command);
+    return lent.lend(memory, directory, name, mode, caller, session.node(), command);
   }
 
   public String clusterId() {
-    return membership.clusterId();
+    return session.membership().clusterId();
   }
 
   public MetadataClient metadata() {
-    return metadata;
+    return session.metadata();
   }
 
   public Fabric fabric() {
-    return fabric;
+    return session.transports().fabric();
   }
 
   /** Says what to do before the program leaves the cluster, also if it ends without closing. */

@@ -1,6 +1,7 @@
 /**
- * Reaches a cluster from a process. {@link io.regionfs.client.ClusterClient} joins it for a program
- * that has no mount.
+ * Reaches a cluster from a process. A node and a program join it by the same {@link
+ * io.regionfs.client.Session}. {@link io.regionfs.client.ClusterClient} is a program without a
+ * mount.
  */
 @NullMarked
 package io.regionfs.client;

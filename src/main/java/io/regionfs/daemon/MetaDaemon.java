@@ -9,6 +9,7 @@ import io.regionfs.auth.tls.Encryption;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.Listening;
+import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.RpcTransports;
 import io.regionfs.daemon.meta.BootstrapDecision;
 import io.regionfs.daemon.meta.ClusterBootstrap;

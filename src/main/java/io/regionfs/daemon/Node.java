@@ -3,17 +3,16 @@ package io.regionfs.daemon;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlServer;
 import io.regionfs.admin.Program;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
-import io.regionfs.client.RpcTransports;
+import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.ServiceProbe;
+import io.regionfs.client.Session;
+import io.regionfs.client.Transports;
 import io.regionfs.daemon.meta.EmbeddedMetadata;
-import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.daemon.options.Squash;
 import io.regionfs.daemon.state.Checkpointer;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.KeptFiles;
@@ -23,6 +22,7 @@ import io.regionfs.daemon.state.NodeState;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.daemon.state.StateLock;
 import io.regionfs.data.FollowingRegions;
+import io.regionfs.data.Regions;
 import io.regionfs.data.RemoteOptions;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.RoutedRegions;
@@ -31,32 +31,18 @@ import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.delegation.JournalReplay;
 import io.regionfs.delegation.LocalDirectories;
 import io.regionfs.fs.FsOptions;
-import io.regionfs.fs.NodeLease;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fuse.FuseMount;
-import io.regionfs.fuse.FuseOptions;
 import io.regionfs.meta.AllowanceService;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
-import io.regionfs.meta.MetadataClientOptions;
-import io.regionfs.meta.RecallHandler;
-import io.regionfs.meta.Replicas;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.monitor.ActivityReport;
-import io.regionfs.monitor.FabricReport;
-import io.regionfs.monitor.KnownPeers;
-import io.regionfs.monitor.MetadataReport;
 import io.regionfs.monitor.MetricsEndpoint;
-import io.regionfs.monitor.NodeMetrics;
-import io.regionfs.monitor.PageData;
 import io.regionfs.monitor.WebPage;
-import io.regionfs.monitor.activity.ClusterActivity;
-import io.regionfs.monitor.activity.NodeActivity;
-import io.regionfs.posix.LibC;
 import io.regionfs.posix.Processes;
 import io.regionfs.proto.Origin;
 import io.regionfs.replication.FileHomes;
@@ -75,7 +61,6 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
@@ -91,18 +76,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class Node implements ServingProcess {
   private static final Logger LOG = LoggerFactory.getLogger(Node.class);
-  private static final Duration ATTEMPT = Duration.ofSeconds(5);
-
-  /**
-   * The length of a lease. After this time, the metadata service knows that the node has ended,
-   * even without being told.
-   */
-  private static final Duration LAST_CALLS = Duration.ofSeconds(10);
 
   private static final Duration STATUS_PATIENCE = Duration.ofSeconds(2);
-
-  /** For commands that change something. They may wait for other nodes. */
-  private static final Duration COMMAND_PATIENCE = Duration.ofSeconds(7);
 
   /**
    * After this time, the host that asked this home to copy from another home copies the bytes
@@ -114,9 +89,9 @@ public final class Node implements ServingProcess {
   private static final Duration COPY_TIMEOUT = Duration.ofSeconds(3);
 
   private final NodeOptions options;
+  private final RpcDispatcher dispatcher;
   private final Lifetimes lifetimes = new Lifetimes();
-  private @Nullable Membership membership;
-  private String name = "";
+  private @Nullable Session member;
   private String remark = "";
   private String lostMemory = "";
   private String openPorts = "";
@@ -132,6 +107,7 @@ public final class Node implements ServingProcess {
 
   private Node(NodeOptions options) {
     this.options = options;
+    this.dispatcher = new RpcDispatcher(options.ownsCluster(), options.flags().readOnlyHost());
   }
 
   /**
@@ -160,8 +136,50 @@ public final class Node implements ServingProcess {
     refuseIfMounted(running);
     lifetimes.add("state lock", StateLock.take(options.stateDirectory()));
     NodeState state = NodeState.open(options, LentDirectory.base(options));
-    Checkpointer copy = lifetimes.add("copy on disk", Checkpointer.open(options, state, running));
-    checkpointer = copy;
+    Checkpointer checkpoints =
+        lifetimes.add("checkpoint", Checkpointer.open(options, state, running));
+    checkpointer = checkpoints;
+
+    Transports transports = openTransports();
+    MeterRegistry registry = registry();
+    Ports ports = openPorts(transports);
+    MetadataClient metadata = openMetadata(transports, ports.calls().address(), registry, state);
+    Session session = join(transports, metadata, state, ports);
+
+    LentDirectory directory = prepareMemory(session, state, running, checkpoints);
+    List<InetSocketAddress> replicas =
+        options.ownsCluster() ? List.of(ports.calls().address()) : options.metadata();
+    MetadataClient impatient = transports.metadata("status", replicas, STATUS_PATIENCE);
+    Home home = openHome(session, impatient, ports, directory, state);
+    lifetimes.add("membership", session);
+    RegionFileSystem fileSystem = openFiles(session, home, directory);
+    FuseMount mounted = mount(session, fileSystem, home.lent);
+
+    RunningMounts.Entry entry = entry(running, directory);
+    NodeParts parts =
+        new NodeParts(
+            session,
+            ports,
+            directory,
+            home.lent,
+            home.calls,
+            home.remote.traffic(),
+            fileSystem,
+            mounted,
+            entry);
+    new NodeAdministration(options, parts, replicas, impatient)
+        .open(dispatcher, registry, () -> trouble(transports.fabric()));
+    lifetimes.add("entry", () -> running.remove(entry));
+    running.add(entry);
+    LOG.info(
+        "Node {} of cluster {} serves {} at {}",
+        session.node(),
+        session.membership().clusterId(),
+        options.mountPoint(),
+        Addresses.text(ports.calls().address()));
+  }
+
+  private Transports openTransports() throws IOException {
     ClusterSecret secret = ClusterSecret.in(options.secretFile());
     if (secret.isOfReadOnlyHost() && !readOnlyHost()) {
       throw new CommandException(
@@ -170,41 +188,70 @@ public final class Node implements ServingProcess {
     FabricSelection selection =
         FabricSelection.choose(
             options.fabric(), listenAddress(), options.fabric().softDevice(secret));
-    InetAddress address = selection.address();
-    openPorts = OpenPorts.warning(address, secret);
+    openPorts = OpenPorts.warning(selection.address(), secret);
     if (!openPorts.isEmpty()) {
       LOG.warn("{}", openPorts);
     }
-    Fabric fabric = lifetimes.add("fabric", selection.open(secret));
-    DarpcTransport transport =
-        lifetimes.add("calls", RpcTransports.over(selection, secret, readOnlyHost()));
-    MeterRegistry registry = registry();
-    RpcDispatcher dispatcher = new RpcDispatcher(options.ownsCluster(), readOnlyHost());
-    int port = options.listen() == null ? 0 : options.listen().getPort();
-    Ports ports = lifetimes.add("ports", Ports.open(transport, fabric, address, port, dispatcher));
+    return Transports.open(lifetimes, selection, secret, readOnlyHost(), options.flags().timeout());
+  }
 
-    MetadataClient metadata =
-        openMetadata(transport, dispatcher, ports.calls().address(), registry, state);
-    Membership joined = join(metadata, state, ports);
-    membership = joined;
+  @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
+  private Ports openPorts(Transports transports) throws IOException {
+    InetAddress address = transports.selection().address();
+    int port = options.listen() == null ? 0 : options.listen().getPort();
+    return lifetimes.add(
+        "ports", Ports.open(transports.calls(), transports.fabric(), address, port, dispatcher));
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
+  private LentDirectory prepareMemory(
+      Session session, NodeState state, RunningMounts running, Checkpointer checkpoints)
+      throws IOException {
+    String cluster = session.membership().clusterId();
     if (!options.ownsCluster()) {
-      state.joined(joined.clusterId());
+      state.joined(cluster);
     }
+    FabricSelection selection = session.transports().selection();
     LentDirectory directory =
         lifetimes.add(
             "memory directory",
-            LentDirectory.prepare(options, joined.clusterId(), state, running, selection.limits()));
+            LentDirectory.prepare(options, cluster, state, running, selection.limits()));
     lostMemory = lostMemory(directory);
-    remark =
-        Stream.of(selection.warning(), directory.remark(), copy.remark())
-            .filter(text -> !text.isEmpty())
-            .collect(Collectors.joining("; "));
-    copy.memoryChanges(directory.options(), joined.clusterId());
+    remark = joined(selection.warning(), directory.remark(), checkpoints.remark());
+    checkpoints.memoryChanges(directory.options(), cluster);
+    return directory;
+  }
+
+  /**
+   * This host's memory, and its way to that of the others.
+   *
+   * @param regions all of them, for the filesystem
+   */
+  private record Home(
+      LentMemory lent,
+      HomeHandler calls,
+      RemoteRegions remote,
+      Regions regions,
+      AllowanceService quotas) {}
+
+  @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
+  private Home openHome(
+      Session session,
+      MetadataClient impatient,
+      Ports ports,
+      LentDirectory directory,
+      NodeState state)
+      throws IOException {
+    Membership joined = session.membership();
+    MetadataClient metadata = session.metadata();
+    Fabric fabric = session.transports().fabric();
+    DarpcTransport transport = session.transports().calls();
+    RemoteOptions waiting = session.transports().remoteOptions();
+
     WriteLeases leases = new WriteLeases(joined.node());
     RemoteRegions remote =
         lifetimes.add(
-            "remote regions",
-            new RemoteRegions(metadata, fabric, transport, remoteOptions(), leases));
+            "remote regions", new RemoteRegions(metadata, fabric, transport, waiting, leases));
     LentMemory lent =
         lifetimes.add(
             "lent memory",
@@ -218,8 +265,6 @@ public final class Node implements ServingProcess {
             "regions to copy from",
             new RemoteRegions(
                 metadata, fabric, transport, new RemoteOptions(COPY_ATTEMPT, COPY_ATTEMPT)));
-    List<InetSocketAddress> replicas = replicas(ports.calls().address());
-    MetadataClient impatient = client("status", STATUS_PATIENCE, transport, replicas);
     AllowanceService quotas = impatient.allowances(joined.node(), metadata);
     lent.limitBy(quotas, options.flags().timeout());
     FileHomes homes = new FileHomesAtService(metadata, joined);
@@ -235,110 +280,51 @@ public final class Node implements ServingProcess {
                 metadata, fabric, transport, new RemoteOptions(COPY_TIMEOUT, COPY_TIMEOUT)));
     lifetimes.add("copies", new Replicator(lent, copies, homes));
     lent.settleMoves(homes);
-    lifetimes.add("membership", joined);
+
+    return new Home(lent, home, remote, new FollowingRegions(regions, metadata), quotas);
+  }
+
+  /** Opens the filesystem, and begins to renew the lease. */
+  private RegionFileSystem openFiles(Session session, Home home, LentDirectory directory)
+      throws IOException {
     // The service has to know a file that has copies.
     if (!options.flags().dirsync() && !readOnlyHost() && options.flags().replicas() == 1) {
-      delegate(metadata, joined.node(), journal, lent);
+      delegate(session.metadata(), session.node(), journal(directory), home.lent);
     }
+    Fabric fabric = session.transports().fabric();
     RegionFileSystem fileSystem =
-        lifetimes.add(
-            "filesystem",
-            new RegionFileSystem(
-                metadata,
-                new FollowingRegions(regions, metadata),
-                joined.node(),
-                new FsOptions(
-                    fabric.description(),
-                    directory.passThroughRefusal().isEmpty(),
-                    options.flags().coherence(),
-                    options.flags().lifetime(),
-                    options.flags().accessTimes() && !options.flags().readOnly(),
-                    options.flags().replicas()),
-                new NodeLease(joined::areLocksHeld, joined::lostLeases)));
-    joined.start(() -> load(lent, fabric), new Duties(lent, fileSystem, quotas, replacement));
-    lent.keeper().inventory().take();
+        session.openFiles(
+            home.regions,
+            new FsOptions(
+                fabric.description(),
+                directory.passThroughRefusal().isEmpty(),
+                options.flags().coherence(),
+                options.flags().lifetime(),
+                options.flags().accessTimes() && !options.flags().readOnly(),
+                options.flags().replicas()));
+    session
+        .membership()
+        .start(
+            () -> load(home.lent, fabric),
+            new Duties(home.lent, fileSystem, home.quotas, replacement));
+    home.lent.keeper().inventory().take();
+    return fileSystem;
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
+  private FuseMount mount(Session session, RegionFileSystem fileSystem, LentMemory lent)
+      throws IOException, InterruptedException {
     MountDirectory.make(options.mountPoint());
     FuseMount mounted =
-        lifetimes.add("mount", FuseMount.mount(options.mountPoint(), fileSystem, fuseOptions()));
+        lifetimes.add(
+            "mount", FuseMount.mount(options.mountPoint(), fileSystem, options.fuseOptions()));
     mount = mounted;
     unmountIfReplaced(mounted);
-    lifetimes.add("last calls", () -> metadata.giveUpAfter(LAST_CALLS));
-    lifetimes.add("last allowances", () -> lent.giveUpAfter(LAST_CALLS));
+    session.limitLastCalls();
+    lifetimes.add("last allowances", () -> lent.giveUpAfter(Session.LAST_CALLS));
     fileSystem.resumeExports();
     fileSystem.resumeOpens(lent.stillUsed());
-    RunningMounts.Entry entry = entry(running, directory);
-    NodeMetrics metrics = new NodeMetrics(registry);
-    metrics.observe(name, joined);
-    metrics.observe(mounted);
-    metrics.observe(lent, remote.traffic());
-    KnownPeers peers = new KnownPeers(impatient);
-    metrics.observe(metadata, peers);
-    NodeActivity own =
-        lifetimes.add(
-            "activity", new NodeActivity(mounted, lent, remote.traffic(), () -> trouble(fabric)));
-    dispatcher.connectActivity(own);
-    var unused = peers.freshNodes(); // status needs a list also while the service is away
-    MetadataReport service = new MetadataReport(transport, replicas, impatient);
-    ActivityReport activity =
-        lifetimes.add(
-            "activity of all nodes",
-            new ActivityReport(
-                new ClusterActivity(transport, Map.of(joined.node(), own)),
-                peers,
-                service,
-                Addresses.text(replicas.get(0))));
-    metrics.observeHealth(activity::health);
-    if (options.page() != null) {
-      PageData data = lifetimes.add("data of the page", new PageData(activity));
-      lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName()));
-    }
-    StatusReport report =
-        new StatusReport(
-            entry,
-            name,
-            activity,
-            secret,
-            joined,
-            ports,
-            service,
-            new FabricReport(
-                fabric,
-                selection.isEncrypted(),
-                ports.memory(),
-                directory.options(),
-                directory.hugePages()),
-            () -> directory.passThroughText(fileSystem.passesThrough()),
-            lent,
-            home,
-            mounted);
-    RegionReporter regionReporter =
-        new RegionReporter(impatient, transport, joined.node(), fabric.description());
-    QuotaControl quotaControl =
-        new QuotaControl(
-            client("quota", COMMAND_PATIENCE, transport, replicas),
-            transport,
-            entry.mountPoint().toString());
-    MetadataClient ofCommands = client("tree", COMMAND_PATIENCE, transport, replicas);
-    TreeControl treeControl = new TreeControl(ofCommands, transport);
-    NodeCommands commands =
-        new NodeCommands(
-            report,
-            activity,
-            regionReporter,
-            quotaControl,
-            treeControl,
-            new MoveControl(ofCommands, transport, activity::readsAndWrites),
-            replicas,
-            options);
-    lifetimes.add("control", new ControlServer(entry.controlSocket(), commands.handlers()));
-    lifetimes.add("entry", () -> running.remove(entry));
-    running.add(entry);
-    LOG.info(
-        "Node {} of cluster {} serves {} at {}",
-        joined.node(),
-        joined.clusterId(),
-        options.mountPoint(),
-        Addresses.text(ports.calls().address()));
+    return mounted;
   }
 
   /** No other host would see what programs write here from then on. */
@@ -381,26 +367,6 @@ public final class Node implements ServingProcess {
                 lent::make));
     directories.start();
     metadata.delegate(directories);
-  }
-
-  /**
-   * A client for commands of the user. If the service does not answer, it reports this instead of
-   * waiting without limit.
-   */
-  @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
-  private MetadataClient client(
-      String purpose,
-      Duration patience,
-      DarpcTransport transport,
-      List<InetSocketAddress> addresses) {
-    Replicas replicas = lifetimes.add(purpose + " calls", Replicas.at(addresses, transport));
-    return lifetimes.add(
-        purpose + " metadata",
-        new MetadataClient(replicas, new MetadataClientOptions(patience, patience)));
-  }
-
-  private List<InetSocketAddress> replicas(InetSocketAddress own) {
-    return options.ownsCluster() ? List.of(own) : options.metadata();
   }
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
@@ -459,10 +425,6 @@ public final class Node implements ServingProcess {
     }
   }
 
-  private RemoteOptions remoteOptions() {
-    return new RemoteOptions(RemoteOptions.defaults().attempt(), options.flags().timeout());
-  }
-
   private void refuseIfMounted(RunningMounts running) {
     Optional<RunningMounts.Entry> there = running.at(options.mountPoint());
     if (there.isPresent() && there.get().isRunning()) {
@@ -485,71 +447,51 @@ public final class Node implements ServingProcess {
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private MetadataClient openMetadata(
-      DarpcTransport transport,
-      RpcDispatcher dispatcher,
-      InetSocketAddress address,
-      MeterRegistry registry,
-      NodeState state)
+      Transports transports, InetSocketAddress address, MeterRegistry registry, NodeState state)
       throws IOException, InterruptedException {
-    MetadataClientOptions waiting = new MetadataClientOptions(ATTEMPT, options.flags().timeout());
-    MetadataClient metadata;
-    if (options.ownsCluster()) {
-      EmbeddedMetadata own =
-          lifetimes.add(
-              "metadata service",
-              EmbeddedMetadata.open(options.stateDirectory(), address, transport, registry));
-      embedded = own;
-      state.keepsNames(true);
-      lifetimes.add("names of a mount that did not start", () -> forgetNames(state, own));
-      dispatcher.connectMetadata(own.service());
-      metadata = lifetimes.add("metadata", new MetadataClient(List.of(own.client()), waiting));
-    } else {
-      ServiceProbe.awaitService(transport, options.metadata());
-      Replicas replicas =
-          lifetimes.add("metadata calls", Replicas.at(options.metadata(), transport));
-      metadata = lifetimes.add("metadata", new MetadataClient(replicas, waiting));
+    if (!options.ownsCluster()) {
+      ServiceProbe.awaitService(transports.calls(), options.metadata());
+      return transports.metadata(options.metadata());
     }
-    dispatcher.connectCache(lifetimes.add("recalls", new RecallHandler(metadata)));
-    return metadata;
+    EmbeddedMetadata own =
+        lifetimes.add(
+            "metadata service",
+            EmbeddedMetadata.open(options.stateDirectory(), address, transports.calls(), registry));
+    embedded = own;
+    state.keepsNames(true);
+    lifetimes.add("names of a mount that did not start", () -> forgetNames(state, own));
+    dispatcher.connectMetadata(own.service());
+    return transports.metadata(own.client());
   }
 
-  @SuppressWarnings("MustBeClosedChecker") // closed with this node
-  private Membership join(MetadataClient metadata, NodeState state, Ports ports)
+  private Session join(Transports transports, MetadataClient metadata, NodeState state, Ports ports)
       throws IOException {
-    name = options.name() == null ? Addresses.hostName() : options.name();
-    try {
-      return joinAs(name, metadata, state, ports);
-    } catch (FsException e) {
-      if (e.errno() == Errno.EPERM) {
-        throw new CommandException(e.detail(), e);
-      }
-      if (e.errno() != Errno.EEXIST) {
-        throw e;
-      }
-      if (options.name() != null) {
-        throw new CommandException(
-            "the cluster has a living node of the name " + name + ": give another --name", e);
-      }
-      name = Membership.distinctName(name, state.key());
-      return joinAs(name, metadata, state, ports);
-    }
-  }
-
-  @SuppressWarnings("MustBeClosedChecker") // closed with this node
-  private Membership joinAs(String as, MetadataClient metadata, NodeState state, Ports ports)
-      throws IOException {
+    String name = options.name() == null ? Addresses.hostName() : options.name();
+    String otherName = options.name() == null ? Membership.distinctName(name, state.key()) : null;
     // Only the process that has the state directory can reach a service of its own.
     Origin origin = options.ownsCluster() ? null : state.origin(LentDirectory.base(options));
-    return Membership.join(
-        metadata,
+    Membership.Identity identity =
         new Membership.Identity(
-            as,
+            name,
             state.key(),
             ports.calls().address(),
             ports.memory().address(),
             readOnlyHost(),
             false,
-            origin));
+            origin);
+    try {
+      member = Session.join(transports, metadata, dispatcher, identity, otherName);
+      return member;
+    } catch (FsException e) {
+      if (e.errno() == Errno.EPERM) {
+        throw new CommandException(e.detail(), e);
+      }
+      if (e.errno() == Errno.EEXIST && otherName == null) {
+        throw new CommandException(
+            "the cluster has a living node of the name " + name + ": give another --name", e);
+      }
+      throw e;
+    }
   }
 
   private boolean readOnlyHost() {
@@ -594,28 +536,6 @@ public final class Node implements ServingProcess {
     }
   }
 
-  private FuseOptions fuseOptions() {
-    MountFlags flags = options.flags();
-    if (flags.allowOther() && !FuseOptions.mayAllowOther()) {
-      throw new CommandException(
-          "allow_other is not allowed: as root, put user_allow_other into /etc/fuse.conf");
-    }
-    List<String> onlyForRoot = flags.onlyForRoot();
-    if (!onlyForRoot.isEmpty() && LibC.INSTANCE.getuid() != 0) {
-      throw new CommandException(
-          "mount option '" + onlyForRoot.get(0) + "' is only for mounts by root");
-    }
-    FuseOptions defaults = FuseOptions.defaults();
-    return defaults
-        .withAllowOther(defaults.allowOther() || flags.allowOther())
-        .withNonEmpty(flags.nonEmpty())
-        .withTransport(flags.transport())
-        .withPageCache(flags.usesPageCache())
-        .withSquashRoot(flags.squash() == Squash.ROOT)
-        .withTransportCache(options.stateDirectory().resolve("transport"))
-        .withMountOptions(flags.forKernel());
-  }
-
   private RunningMounts.Entry entry(RunningMounts running, LentDirectory directory) {
     long pid = ProcessHandle.current().pid();
     return new RunningMounts.Entry(
@@ -631,16 +551,16 @@ public final class Node implements ServingProcess {
 
   /** What only this process knows to be wrong; empty: nothing. */
   private String trouble(Fabric fabric) {
-    return Stream.of(remark, fabric.trouble(), HeapLimit.ofProcess().trouble())
-        .filter(text -> !text.isEmpty())
-        .collect(Collectors.joining("; "));
+    return joined(remark, fabric.trouble(), HeapLimit.ofProcess().trouble());
+  }
+
+  private static String joined(String... remarks) {
+    return Stream.of(remarks).filter(text -> !text.isEmpty()).collect(Collectors.joining("; "));
   }
 
   @Override
   public String remark() {
-    return Stream.of(lostMemory, remark, openPorts, WebPage.warning(options.page()))
-        .filter(text -> !text.isEmpty())
-        .collect(Collectors.joining("; "));
+    return joined(lostMemory, remark, openPorts, WebPage.warning(options.page()));
   }
 
   @Override
@@ -664,8 +584,8 @@ public final class Node implements ServingProcess {
       checkpointer.end();
     }
     lifetimes.close();
-    if (membership != null) {
-      membership.close(); // in case the start failed before lifetimes got it
+    if (member != null) {
+      member.close(); // in case the start failed before lifetimes got it
     }
     LOG.info("Ended");
   }

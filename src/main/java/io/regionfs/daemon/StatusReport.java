@@ -2,9 +2,8 @@ package io.regionfs.daemon;
 
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
+import io.regionfs.client.Transports;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.dataserver.HomeHandler;
-import io.regionfs.fuse.FuseMount;
 import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.meta.Membership;
 import io.regionfs.monitor.ActivityReport;
@@ -20,7 +19,6 @@ import io.regionfs.store.LentStatus;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -29,48 +27,29 @@ import org.jspecify.annotations.Nullable;
  * part, the metadata service is asked; if it does not answer, the report says so.
  */
 final class StatusReport {
-  private final RunningMounts.Entry entry;
-  private final String name;
+  private final NodeParts parts;
   private final ActivityReport cluster;
-  private final ClusterSecret secret;
-  private final Ports ports;
-  private final Membership membership;
   private final MetadataReport metadata;
   private final FabricReport fabric;
-  private final Supplier<String> passThrough;
+  private final RunningMounts.Entry entry;
+  private final Membership membership;
   private final LentMemory lent;
-  private final HomeHandler home;
-  private final FuseMount mount;
 
-  /**
-   * @param passThrough describes how files whose home is this node are served, for display
-   * @param secret what other hosts must know to connect
-   */
-  StatusReport(
-      RunningMounts.Entry entry,
-      String name,
-      ActivityReport cluster,
-      ClusterSecret secret,
-      Membership membership,
-      Ports ports,
-      MetadataReport metadata,
-      FabricReport fabric,
-      Supplier<String> passThrough,
-      LentMemory lent,
-      HomeHandler home,
-      FuseMount mount) {
-    this.entry = entry;
-    this.name = name;
+  StatusReport(NodeParts parts, ActivityReport cluster, MetadataReport metadata) {
+    Transports transports = parts.session().transports();
+    this.parts = parts;
     this.cluster = cluster;
-    this.secret = secret;
-    this.ports = ports;
-    this.membership = membership;
     this.metadata = metadata;
-    this.fabric = fabric;
-    this.passThrough = passThrough;
-    this.lent = lent;
-    this.home = home;
-    this.mount = mount;
+    this.fabric =
+        new FabricReport(
+            transports.fabric(),
+            transports.selection().isEncrypted(),
+            parts.ports().memory(),
+            parts.directory().options(),
+            parts.directory().hugePages());
+    this.entry = parts.entry();
+    this.membership = parts.session().membership();
+    this.lent = parts.lent();
   }
 
   Map<String, @Nullable Object> now() {
@@ -102,7 +81,7 @@ final class StatusReport {
 
   private String ownTrouble(ClusterHealth health) {
     return health.troubles().stream()
-        .filter(trouble -> trouble.host().equals(name))
+        .filter(trouble -> trouble.host().equals(parts.session().name()))
         .map(Troubles.Trouble::text)
         .collect(Collectors.joining("; "));
   }
@@ -129,9 +108,11 @@ final class StatusReport {
   }
 
   private Map<String, @Nullable Object> node() {
+    Ports ports = parts.ports();
+    ClusterSecret secret = parts.session().transports().secret();
     Map<String, @Nullable Object> node = new LinkedHashMap<>();
     node.put("id", membership.node().value());
-    node.put("name", name);
+    node.put("name", parts.session().name());
     node.put("pid", entry.pid());
     node.put("mountPoint", entry.mountPoint().toString());
     node.put("stateDirectory", entry.stateDirectory().toString());
@@ -140,14 +121,14 @@ final class StatusReport {
     node.put("dataAddress", Addresses.text(ports.memory().address()));
     node.put("secret", secret.isPresent());
     node.put("openToAll", OpenPorts.areAt(ports.calls().address().getAddress(), secret));
-    node.put("fuseThreads", mount.threads());
-    node.put("transport", mount.transport().toString());
-    node.put("filesAtHome", passThrough.get());
+    node.put("fuseThreads", parts.mount().threads());
+    node.put("transport", parts.mount().transport().toString());
+    node.put("filesAtHome", parts.directory().passThroughText(parts.fileSystem().passesThrough()));
     return node;
   }
 
   private Map<String, @Nullable Object> pageCache() {
-    PageCache.Counts counts = mount.pageCache();
+    PageCache.Counts counts = parts.mount().pageCache();
     Map<String, @Nullable Object> cache = new LinkedHashMap<>();
     cache.put("enabled", counts.enabled());
     cache.put("hits", counts.hits());
@@ -171,7 +152,7 @@ final class StatusReport {
    * calls, so they are not counted.
    */
   private Map<String, @Nullable Object> homeCalls() {
-    Map<String, Long> counts = home.callCounts();
+    Map<String, Long> counts = parts.home().callCounts();
     Map<String, @Nullable Object> calls = new LinkedHashMap<>(counts);
     calls.put("total", counts.values().stream().mapToLong(Long::longValue).sum());
     return calls;

@@ -116,6 +116,10 @@ public final class Membership implements AutoCloseable {
     public Identity(String name, long key, InetSocketAddress rpc, InetSocketAddress data) {
       this(name, key, rpc, data, false, false);
     }
+
+    public Identity named(String other) {
+      return new Identity(other, key, rpc, data, readOnly, program, origin);
+    }
   }
 
   /** What a node reports with every renewal. */

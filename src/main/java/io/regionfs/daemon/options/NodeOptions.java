@@ -1,6 +1,9 @@
 package io.regionfs.daemon.options;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
+import io.regionfs.fuse.FuseOptions;
+import io.regionfs.posix.LibC;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -86,5 +89,30 @@ public record NodeOptions(
     }
     words.addAll(List.of("--", mountPoint.toString()));
     return words;
+  }
+
+  /**
+   * @throws CommandException if this user may not give one of the flags
+   */
+  public FuseOptions fuseOptions() {
+
+    if (flags.allowOther() && !FuseOptions.mayAllowOther()) {
+      throw new CommandException(
+          "allow_other is not allowed: as root, put user_allow_other into /etc/fuse.conf");
+    }
+    List<String> onlyForRoot = flags.onlyForRoot();
+    if (!onlyForRoot.isEmpty() && LibC.INSTANCE.getuid() != 0) {
+      throw new CommandException(
+          "mount option '" + onlyForRoot.get(0) + "' is only for mounts by root");
+    }
+    FuseOptions defaults = FuseOptions.defaults();
+    return defaults
+        .withAllowOther(defaults.allowOther() || flags.allowOther())
+        .withNonEmpty(flags.nonEmpty())
+        .withTransport(flags.transport())
+        .withPageCache(flags.usesPageCache())
+        .withSquashRoot(flags.squash() == Squash.ROOT)
+        .withTransportCache(stateDirectory.resolve("transport"))
+        .withMountOptions(flags.forKernel());
   }
 }

@@ -1,4 +1,4 @@
-package io.regionfs.daemon;
+package io.regionfs.client;
 
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Reply;
@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * listens before the services exist, because they need its number. A call that comes too early is
  * refused with EAGAIN, and the caller repeats it.
  */
-final class RpcDispatcher implements RpcHandler {
+public final class RpcDispatcher implements RpcHandler {
   private final boolean keepsMetadata;
   private final boolean onReadOnlyHost;
   private volatile @Nullable RpcHandler metadata;
@@ -26,24 +26,24 @@ final class RpcDispatcher implements RpcHandler {
    * @param keepsMetadata whether this process runs a metadata service
    * @param onReadOnlyHost whether this is a read-only host: the metadata service calls it as one
    */
-  RpcDispatcher(boolean keepsMetadata, boolean onReadOnlyHost) {
+  public RpcDispatcher(boolean keepsMetadata, boolean onReadOnlyHost) {
     this.keepsMetadata = keepsMetadata;
     this.onReadOnlyHost = onReadOnlyHost;
   }
 
-  void connectMetadata(RpcHandler handler) {
+  public void connectMetadata(RpcHandler handler) {
     metadata = handler;
   }
 
-  void connectCache(RpcHandler handler) {
+  public void connectCache(RpcHandler handler) {
     recalls = handler;
   }
 
-  void connectHome(RpcHandler handler) {
+  public void connectHome(RpcHandler handler) {
     home = handler;
   }
 
-  void connectActivity(RpcHandler handler) {
+  public void connectActivity(RpcHandler handler) {
     activity = handler;
   }
 

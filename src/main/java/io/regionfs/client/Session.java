@@ -1,0 +1,82 @@
+package io.regionfs.client;
+
+import io.regionfs.data.Regions;
+import io.regionfs.fs.FsOptions;
+import io.regionfs.fs.NodeLease;
+import io.regionfs.fs.RegionFileSystem;
+import io.regionfs.meta.Membership;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.RecallHandler;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A process as a member of a cluster: a node, or a program without a mount. The owner joins, opens
+ * the regions that it uses, adds the session to its {@link Lifetimes}, and opens the files. Closing
+ * leaves the cluster.
+ *
+ * @param name in the list of nodes
+ */
+@SuppressWarnings("MustBeClosedChecker") // the lifetimes of the transports close all
+public record Session(
+    Transports transports, MetadataClient metadata, Membership membership, String name)
+    implements AutoCloseable {
+  /**
+   * The length of a lease. After this time, the metadata service knows that the process has ended,
+   * even without being told.
+   */
+  public static final Duration LAST_CALLS = Duration.ofSeconds(10);
+
+  /**
+   * Joins the cluster, and answers recalls from then on.
+   *
+   * @param otherName used if a living node has the name of the identity; null: none
+   * @throws FsException as {@link Membership#join} does
+   */
+  public static Session join(
+      Transports transports,
+      MetadataClient metadata,
+      RpcDispatcher dispatcher,
+      Membership.Identity identity,
+      @Nullable String otherName) {
+    dispatcher.connectCache(transports.lifetimes().add("recalls", new RecallHandler(metadata)));
+    try {
+      return new Session(
+          transports, metadata, Membership.join(metadata, identity), identity.name());
+    } catch (FsException e) {
+      if (e.errno() != Errno.EEXIST || otherName == null) {
+        throw e;
+      }
+      return new Session(
+          transports, metadata, Membership.join(metadata, identity.named(otherName)), otherName);
+    }
+  }
+
+  public NodeId node() {
+    return membership.node();
+  }
+
+  /** Opens the filesystem on these regions. */
+  public RegionFileSystem openFiles(Regions regions, FsOptions options) {
+    NodeLease lease = new NodeLease(membership::areLocksHeld, membership::lostLeases);
+    return transports
+        .lifetimes()
+        .add("filesystem", new RegionFileSystem(metadata, regions, node(), options, lease));
+  }
+
+  /**
+   * Lets everything that is open so far wait for the service no longer than {@link #LAST_CALLS}
+   * when it is closed.
+   */
+  public void limitLastCalls() {
+    transports.lifetimes().add("last calls", () -> metadata.giveUpAfter(LAST_CALLS));
+  }
+
+  @Override
+  public void close() {
+    membership.close();
+  }
+}

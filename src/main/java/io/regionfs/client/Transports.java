@@ -1,0 +1,79 @@
+package io.regionfs.client;
+
+import io.regionfs.auth.ClusterSecret;
+import io.regionfs.data.RemoteOptions;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.MetadataClientOptions;
+import io.regionfs.meta.Replicas;
+import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.disni.FabricSelection;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The fabric and the transport for calls of a node or a program. Opens the clients that use them.
+ *
+ * @param lifetimes closes all that is opened here
+ * @param timeout how long a program's request waits for a host that does not answer; null: without
+ *     limit
+ */
+@SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
+public record Transports(
+    Lifetimes lifetimes,
+    FabricSelection selection,
+    ClusterSecret secret,
+    Fabric fabric,
+    DarpcTransport calls,
+    @Nullable Duration timeout) {
+  private static final Duration ATTEMPT = Duration.ofSeconds(5);
+
+  /**
+   * @param readOnly whether this process may not change anything
+   */
+  public static Transports open(
+      Lifetimes lifetimes,
+      FabricSelection selection,
+      ClusterSecret secret,
+      boolean readOnly,
+      @Nullable Duration timeout)
+      throws IOException {
+    Fabric fabric = lifetimes.add("fabric", selection.open(secret));
+    DarpcTransport calls = lifetimes.add("calls", RpcTransports.over(selection, secret, readOnly));
+    return new Transports(lifetimes, selection, secret, fabric, calls, timeout);
+  }
+
+  /** The client for programs' requests, of a service at these addresses. */
+  public MetadataClient metadata(List<InetSocketAddress> replicas) {
+    return metadata("metadata", replicas, new MetadataClientOptions(ATTEMPT, timeout));
+  }
+
+  /** The same for a service in this process. */
+  public MetadataClient metadata(RpcClient service) {
+    return lifetimes.add(
+        "metadata",
+        new MetadataClient(List.of(service), new MetadataClientOptions(ATTEMPT, timeout)));
+  }
+
+  /**
+   * A client with connections of its own, which fails if the service does not answer in this time.
+   */
+  public MetadataClient metadata(String purpose, List<InetSocketAddress> replicas, Duration limit) {
+    return metadata(purpose + " metadata", replicas, new MetadataClientOptions(limit, limit));
+  }
+
+  private MetadataClient metadata(
+      String name, List<InetSocketAddress> addresses, MetadataClientOptions options) {
+    Replicas replicas = lifetimes.add(name + " calls", Replicas.at(addresses, calls));
+    return lifetimes.add(name, new MetadataClient(replicas, options));
+  }
+
+  /** How programs' reads and writes wait for other hosts. */
+  public RemoteOptions remoteOptions() {
+    return new RemoteOptions(RemoteOptions.defaults().attempt(), timeout);
+  }
+}

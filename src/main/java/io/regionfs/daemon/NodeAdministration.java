@@ -1,0 +1,131 @@
+package io.regionfs.daemon;
+
+import io.micrometer.core.instrument.MeterRegistry;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.ControlServer;
+import io.regionfs.admin.HostMessages;
+import io.regionfs.client.Addresses;
+import io.regionfs.client.Lifetimes;
+import io.regionfs.client.RpcDispatcher;
+import io.regionfs.client.Session;
+import io.regionfs.client.Transports;
+import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.monitor.ActivityReport;
+import io.regionfs.monitor.KnownPeers;
+import io.regionfs.monitor.MetadataReport;
+import io.regionfs.monitor.NodeMetrics;
+import io.regionfs.monitor.PageData;
+import io.regionfs.monitor.WebPage;
+import io.regionfs.monitor.activity.ClusterActivity;
+import io.regionfs.monitor.activity.NodeActivity;
+import io.regionfs.rpc.darpc.DarpcTransport;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * Opens what lets people watch and administer a running node: metrics, activity, the page and the
+ * control socket.
+ *
+ * @param replicas the addresses of the metadata service
+ * @param impatient a client that fails soon if the service does not answer
+ */
+@SuppressWarnings("MustBeClosedChecker") // the node's lifetimes close all
+record NodeAdministration(
+    NodeOptions options,
+    NodeParts parts,
+    List<InetSocketAddress> replicas,
+    MetadataClient impatient) {
+  /** For commands that change something. They may wait for other nodes. */
+  private static final Duration COMMAND_PATIENCE = Duration.ofSeconds(7);
+
+  /**
+   * @param trouble what only this process knows to be wrong; empty: nothing
+   */
+  void open(RpcDispatcher dispatcher, MeterRegistry registry, Supplier<String> trouble)
+      throws IOException {
+    Session session = parts.session();
+    Lifetimes lifetimes = session.transports().lifetimes();
+    DarpcTransport transport = session.transports().calls();
+    KnownPeers peers = new KnownPeers(impatient);
+    NodeMetrics metrics = new NodeMetrics(registry);
+    metrics.observe(session.name(), session.membership());
+    metrics.observe(parts.mount());
+    metrics.observe(parts.lent(), parts.traffic());
+    metrics.observe(session.metadata(), peers);
+
+    NodeActivity own =
+        lifetimes.add(
+            "activity", new NodeActivity(parts.mount(), parts.lent(), parts.traffic(), trouble));
+    dispatcher.connectActivity(own);
+    var unused = peers.freshNodes(); // status needs a list also while the service is away
+    MetadataReport service = new MetadataReport(transport, replicas, impatient);
+    ClusterActivity all = new ClusterActivity(transport, Map.of(session.node(), own));
+    ActivityReport activity =
+        lifetimes.add(
+            "activity of all nodes",
+            new ActivityReport(all, peers, service, Addresses.text(replicas.get(0))));
+    metrics.observeHealth(activity::health);
+    if (options.page() != null) {
+      PageData data = lifetimes.add("data of the page", new PageData(activity));
+      lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName()));
+    }
+    lifetimes.add(
+        "control",
+        new ControlServer(
+            parts.entry().controlSocket(),
+            handlers(activity, new StatusReport(parts, activity, service))));
+  }
+
+  private List<ControlServer.Handler<?, ?>> handlers(ActivityReport activity, StatusReport status) {
+    Transports transports = parts.session().transports();
+    DarpcTransport calls = transports.calls();
+    RegionReporter regions =
+        new RegionReporter(
+            impatient, calls, parts.session().node(), transports.fabric().description());
+    QuotaControl quotas =
+        new QuotaControl(
+            transports.metadata("quota", replicas, COMMAND_PATIENCE),
+            calls,
+            options.mountPoint().toString());
+    MetadataClient ofCommands = transports.metadata("tree", replicas, COMMAND_PATIENCE);
+    TreeControl tree = new TreeControl(ofCommands, calls);
+    MoveControl moves = new MoveControl(ofCommands, calls, activity::readsAndWrites);
+
+    return List.of(
+        on(ControlCommand.STATUS, unused -> status.now()),
+        on(ControlCommand.ACTIVITY, activity::now),
+        on(ControlCommand.REGION, regions::report),
+        on(ControlCommand.CHECK_COPIES, regions::checkCopies),
+        on(ControlCommand.QUOTA_SET, quotas::set),
+        on(ControlCommand.QUOTA_LIST, unused -> quotas.list()),
+        on(ControlCommand.QUOTA_CHECK, quotas::check),
+        on(ControlCommand.TREE, tree::list),
+        on(ControlCommand.MISSING, tree::missing),
+        on(ControlCommand.HOSTS, unused -> tree.hosts()),
+        on(ControlCommand.HOST_FORGET, tree::forget),
+        on(ControlCommand.MOVE, moves::move),
+        on(ControlCommand.DRAIN, moves::drain),
+        on(ControlCommand.REPLICAS, unused -> service()));
+  }
+
+  private static <Q, R> ControlServer.Handler<Q, R> on(
+      ControlCommand<Q, R> command, Function<Q, R> function) {
+    return new ControlServer.Handler<>(command, function);
+  }
+
+  private HostMessages.ServiceAccess service() {
+    return new HostMessages.ServiceAccess(
+        replicas.stream().map(Addresses::text).toList(),
+        Objects.toString(options.secretFile(), null),
+        options.fabric().encrypts(),
+        options.fabric().wish().name(),
+        Objects.toString(options.fabric().device(), null));
+  }
+}

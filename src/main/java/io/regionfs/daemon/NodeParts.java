@@ -1,0 +1,22 @@
+package io.regionfs.daemon;
+
+import io.regionfs.client.Session;
+import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.data.RemoteTraffic;
+import io.regionfs.dataserver.HomeHandler;
+import io.regionfs.fs.RegionFileSystem;
+import io.regionfs.fuse.FuseMount;
+import io.regionfs.store.LentMemory;
+
+/** The parts of a running node that its status, metrics and commands look at. */
+record NodeParts(
+    Session session,
+    Ports ports,
+    LentDirectory directory,
+    LentMemory lent,
+    HomeHandler home,
+    RemoteTraffic traffic,
+    RegionFileSystem fileSystem,
+    FuseMount mount,
+    RunningMounts.Entry entry) {}
