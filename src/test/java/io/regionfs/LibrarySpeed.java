@@ -216,7 +216,7 @@ final class LibrarySpeed {
   private static OpenMemory open(ClusterClient client, String name) {
     Attributes file = client.files().lookup(InodeId.ROOT, Name.of(name));
     return new OpenMemory(
-        client.regions().openMemory(file.inode(), file.home()),
+        client.regions().openMemory(file.inode(), file.layout()),
         client.fabric(),
         true,
         false,

@@ -6,6 +6,7 @@ import io.regionfs.data.RemoteHost;
 import io.regionfs.data.RemoteOptions;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.soft.SeatedDevice;
@@ -51,7 +52,11 @@ final class RegionFixture implements AutoCloseable {
     Fabric fabric = host == 0 ? home.borrowerFabric : otherFabric;
     return new Region(
         new OpenMemory(
-            hosts[host].openMemory(INODE, RemoteHost.HOME), fabric, true, writable, () -> {}));
+            hosts[host].openMemory(INODE, Layout.plain(RemoteHost.HOME)),
+            fabric,
+            true,
+            writable,
+            () -> {}));
   }
 
   @MustBeClosed

@@ -2,7 +2,7 @@ package io.regionfs.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.auth.ClusterSecret;
-import io.regionfs.data.FollowingRegions;
+import io.regionfs.data.ClusterRegions;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.fs.Coherence;
 import io.regionfs.fs.FileSystem;
@@ -74,7 +74,7 @@ public final class ClusterClient implements AutoCloseable {
       lifetimes.add("membership", session); // leaves before the connections to homes are closed
       files =
           session.openFiles(
-              new FollowingRegions(regions, metadata),
+              new ClusterRegions(regions, metadata),
               new FsOptions(fabric.description(), false, Coherence.NONE, Lifetime.FILE, true));
       Membership.Load nothing = new Membership.Load(0, 0, 0, fabric.description());
       session.membership().start(() -> nothing, new Duties(files));

@@ -21,11 +21,10 @@ import io.regionfs.daemon.state.MountDirectory;
 import io.regionfs.daemon.state.NodeState;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.daemon.state.StateLock;
-import io.regionfs.data.FollowingRegions;
+import io.regionfs.data.ClusterRegions;
 import io.regionfs.data.Regions;
 import io.regionfs.data.RemoteOptions;
 import io.regionfs.data.RemoteRegions;
-import io.regionfs.data.RoutedRegions;
 import io.regionfs.data.WriteLeases;
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.delegation.JournalReplay;
@@ -271,8 +270,6 @@ public final class Node implements ServingProcess {
     RegionMoves moves = lifetimes.add("moves", new RegionMoves(lent, copied, homes));
     HomeHandler home = lifetimes.add("home calls", new HomeHandler(lent, copied, moves, leases));
     dispatcher.connectHome(home);
-    RoutedRegions regions =
-        lifetimes.add("regions", new RoutedRegions(joined.node(), lent, remote));
     RemoteRegions copies =
         lifetimes.add(
             "regions of copies",
@@ -281,7 +278,8 @@ public final class Node implements ServingProcess {
     lifetimes.add("copies", new Replicator(lent, copies, homes));
     lent.settleMoves(homes);
 
-    return new Home(lent, home, remote, new FollowingRegions(regions, metadata), quotas);
+    return new Home(
+        lent, home, remote, new ClusterRegions(joined.node(), lent, remote, metadata), quotas);
   }
 
   /** Opens the filesystem, and begins to renew the lease. */

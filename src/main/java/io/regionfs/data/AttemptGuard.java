@@ -24,6 +24,23 @@ public final class AttemptGuard {
     }
   }
 
+  /** As {@link #run}, but a check that this thread has already is made too. */
+  static void runAlso(Runnable check, Runnable operation) {
+    Runnable outer = CHECK.get();
+    CHECK.set(
+        () -> {
+          check.run();
+          if (outer != null) {
+            outer.run();
+          }
+        });
+    try {
+      operation.run();
+    } finally {
+      CHECK.set(outer);
+    }
+  }
+
   /** The same operation for another thread, which then has the check of this one. */
   static Runnable carried(Runnable operation) {
     Runnable check = CHECK.get();

@@ -18,6 +18,13 @@ public final class PageRuns {
     ends = new int[capacity];
   }
 
+  /** One run, from the beginning. */
+  static PageRuns whole(int length) {
+    PageRuns whole = new PageRuns(1);
+    whole.add(0, length);
+    return whole;
+  }
+
   public void clear() {
     size = 0;
   }

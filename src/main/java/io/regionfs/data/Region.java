@@ -68,15 +68,36 @@ public interface Region extends AutoCloseable {
   /**
    * Takes the turn to append, of all hosts, until the result is closed. Nothing is appended
    * meanwhile, but plain writes do not wait. A host that keeps the turn for five seconds loses it.
+   *
+   * @param most by how many bytes {@link Turn#commit} may extend the region
    */
-  default Turn takeTurn() {
+  default Turn takeTurn(long most) {
     throw new FsException(Errno.EOPNOTSUPP, "no turns are taken here");
   }
 
-  /** A turn to append. */
+  /** A turn to append. Its methods fail with EAGAIN if everything has to be done again. */
   interface Turn extends AutoCloseable {
+    /** The size when the turn began. */
+    long size();
+
+    /** Writes bytes without changing the size. */
+    void fill(long offset, TransferBuffer source, int position, int length);
+
+    /** Makes the size at least {@code size}, unless the bytes of {@link #fill} may be gone. */
+    void commit(long size);
+
     @Override
     void close();
+  }
+
+  /** Whether a range is known to have memory. Needs no call to another host. */
+  default boolean hasMemory(long offset, int length) {
+    return false;
+  }
+
+  /** Makes sure that a later write of a range finds memory. */
+  default void reserve(long offset, long length) {
+    allocate(FallocateMode.ALLOCATE_KEEP_SIZE, offset, length);
   }
 
   /**
@@ -141,9 +162,7 @@ public interface Region extends AutoCloseable {
    * is faster than {@link #seek}. A region that cannot tell returns the whole range.
    */
   default PageRuns dataIn(long offset, int length) {
-    PageRuns whole = new PageRuns(1);
-    whole.add(0, length);
-    return whole;
+    return PageRuns.whole(length);
   }
 
   /**

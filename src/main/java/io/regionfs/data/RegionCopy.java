@@ -124,7 +124,8 @@ public final class RegionCopy {
     return next(source, from, false, Long.MAX_VALUE);
   }
 
-  private static long next(Region region, long offset, boolean hole, long otherwise) {
+  /** As {@link Region#seek}, with a result instead of ENXIO. */
+  static long next(Region region, long offset, boolean hole, long otherwise) {
     try {
       return region.seek(offset, hole);
     } catch (FsException e) {

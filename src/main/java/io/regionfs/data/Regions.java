@@ -4,9 +4,9 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
-import io.regionfs.model.Stripes;
 import java.util.List;
 import java.util.Map;
 
@@ -22,14 +22,26 @@ public interface Regions extends AutoCloseable {
   @MustBeClosed
   Region open(InodeId inode, NodeId home, boolean mayBeNew);
 
-  /** As {@link #open(InodeId, NodeId, boolean)}, of a file whose bytes are on several hosts. */
+  /** As {@link #open(InodeId, NodeId, boolean)}, for all parts of a file. */
   @MustBeClosed
-  default Region open(InodeId inode, Stripes stripes, boolean mayBeNew) {
-    throw new FsException(Errno.EOPNOTSUPP, "striped files cannot be used here");
+  default Region open(InodeId inode, Layout layout, boolean mayBeNew) {
+    return open(inode, onlyPrimary(layout), mayBeNew);
+  }
+
+  private static NodeId onlyPrimary(Layout layout) {
+    if (layout.hasSeveralParts()) {
+      throw new FsException(Errno.EOPNOTSUPP, "files of several parts cannot be used here");
+    }
+    return layout.home();
   }
 
   /** Size and times from the home, without opening. */
   RegionStat stat(InodeId inode, NodeId home);
+
+  /** The same, with the memory and the times of all parts. */
+  default RegionStat stat(InodeId inode, Layout layout) {
+    return stat(inode, onlyPrimary(layout));
+  }
 
   /**
    * Reads small files as a whole in one call. Nobody must have them open for writing.
@@ -66,6 +78,11 @@ public interface Regions extends AutoCloseable {
    * @param wanted on how many hosts, the home included
    */
   default void keepCopies(InodeId inode, NodeId home, int wanted) {}
+
+  /** The same for each part of a file. */
+  default void keepCopies(InodeId inode, Layout layout, int wanted) {
+    keepCopies(inode, onlyPrimary(layout), wanted);
+  }
 
   /**
    * Moves a region to another home. Returns when it is there.

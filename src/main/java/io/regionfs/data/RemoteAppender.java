@@ -50,11 +50,11 @@ final class RemoteAppender {
   }
 
   /** The answer has no token if the home orders appends. */
-  private AppendReply reserve(int length) {
+  private AppendReply reserve(long length) {
     return region.untilAnswered(HomeCall.newBuilder().setReserveAppend(length), 0).getAppend();
   }
 
-  private boolean isCommitted(AppendReply reserved, int length) {
+  private boolean isCommitted(AppendReply reserved, long length) {
     Reply committed = region.replyTo(commit(reserved.getToken(), length));
     if (committed.getErrno() == Errno.EAGAIN.code()) {
       return false; // a truncation cut the range
@@ -98,16 +98,59 @@ final class RemoteAppender {
     }
   }
 
-  private static HomeCall.Builder commit(long token, int length) {
+  private static HomeCall.Builder commit(long token, long length) {
     return HomeCall.newBuilder()
         .setCommitAppend(CommitAppend.newBuilder().setToken(token).setLength(length));
   }
 
   /** As {@link Region#takeTurn}. */
-  Region.Turn takeTurn() {
-    AppendReply turn = reserve(1);
-    return turn.getToken() == 0
-        ? () -> {} // the region is direct or has copies, so its home orders appends
-        : () -> region.tell(commit(turn.getToken(), 0));
+  Region.Turn takeTurn(long most) {
+    AppendReply reserved = reserve(most);
+    if (reserved.getToken() == 0) {
+      throw new FsException(Errno.EAGAIN, "the first part of the file is moving");
+    }
+    return new ReservedTurn(reserved);
+  }
+
+  private final class ReservedTurn implements Region.Turn {
+    private final AppendReply reserved;
+    private boolean ended;
+
+    ReservedTurn(AppendReply reserved) {
+      this.reserved = reserved;
+    }
+
+    @Override
+    public long size() {
+      return reserved.getOffset();
+    }
+
+    @Override
+    public void fill(long offset, TransferBuffer source, int position, int length) {
+      AppendReply range = reserved.toBuilder().setOffset(offset).build();
+      Local local = RemoteRegion.local(source, position, length);
+      if (!region.untilDone(transfer -> writer.fill(transfer, range, length, local))) {
+        throw new FsException(Errno.EAGAIN, "the region has moved, or has just got copies");
+      }
+    }
+
+    @Override
+    public void commit(long size) {
+      ended = isCommitted(reserved, size - size());
+      if (!ended) {
+        throw new FsException(Errno.EAGAIN, "the turn is over, or the region was cut");
+      }
+    }
+
+    @Override
+    public void close() {
+      if (!ended) {
+        boolean interrupted = Thread.interrupted(); // else others would wait for five seconds
+        region.tell(RemoteAppender.commit(reserved.getToken(), 0));
+        if (interrupted) {
+          Thread.currentThread().interrupt();
+        }
+      }
+    }
   }
 }

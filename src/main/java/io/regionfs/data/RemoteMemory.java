@@ -5,7 +5,6 @@ import io.regionfs.data.Transfer.Local;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.ChangeWord;
 import io.regionfs.proto.HomeCall;
@@ -46,34 +45,23 @@ public final class RemoteMemory implements AutoCloseable {
   private static final int DEADLINES = 32;
 
   /** What is known over one connection. The map ends at the size. */
-  private record View(RemoteRegionState region, ExposureMap known) {}
+  private record View(RemoteRegion remote, RemoteRegionState region, ExposureMap known) {}
 
   private final InodeId inode;
-  private final Function<NodeId, RemoteRegion> opener;
+  private final LayoutRegion file;
   private final Homes homes;
   private final MemoryBatches batches;
 
   /** The deadline for fewer bytes than 2 to the power of the index. */
   private final Duration[] deadlines = new Duration[DEADLINES];
 
-  /** Another one when the region has moved to another home. */
-  private volatile RemoteRegion region;
-
   private volatile @Nullable View view;
   private volatile long stampedMillis;
 
-  /**
-   * @param opener opens the region at a home
-   */
-  RemoteMemory(
-      InodeId inode,
-      NodeId home,
-      Function<NodeId, RemoteRegion> opener,
-      Homes homes,
-      MemoryBatches batches) {
+  /** {@link #close} closes the file, whose parts are all at other hosts. */
+  RemoteMemory(InodeId inode, LayoutRegion file, Homes homes, MemoryBatches batches) {
     this.inode = inode;
-    this.opener = opener;
-    this.region = opener.apply(home);
+    this.file = file;
     this.homes = homes;
     this.batches = batches;
     for (int i = 0; i < DEADLINES; i++) {
@@ -81,31 +69,8 @@ public final class RemoteMemory implements AutoCloseable {
     }
   }
 
-  /** Carries out an operation, and repeats it at the new home if the region has moved. */
   private <T> T follow(Function<RemoteRegion, T> operation) {
-    int refusals = 0;
-    long start = System.nanoTime();
-    while (true) {
-      RemoteRegion at = region;
-      try {
-        return operation.apply(at);
-      } catch (FsException e) {
-        NodeId home = FollowingRegions.homeAfter(e, inode, at.home(), 0, homes.metadata());
-        refusals = home.equals(at.home()) ? refusals + 1 : 0;
-        if (FollowingRegions.isLost(refusals, stampedMillis != 0 || view != null, start)) {
-          throw e; // it has not moved: it is lost
-        }
-        moved(at, home);
-      }
-    }
-  }
-
-  private synchronized void moved(RemoteRegion from, NodeId home) {
-    if (region.equals(from)) {
-      region = opener.apply(home);
-      view = null;
-      from.close();
-    }
+    return file.follow(region -> operation.apply((RemoteRegion) region));
   }
 
   /** An empty batch. The caller returns it with {@link #giveBack}. */
@@ -146,15 +111,15 @@ public final class RemoteMemory implements AutoCloseable {
         homes.traffic().retries().increment(); // the region may have moved
       }
     }
-    boolean unused = follow(now -> now.untilDone(transfer -> attempt(transfer, batch)));
+    boolean unused = follow(now -> now.untilDone(transfer -> attempt(now, transfer, batch)));
   }
 
-  private boolean attempt(Transfer transfer, MemoryBatch batch)
+  private boolean attempt(RemoteRegion remote, Transfer transfer, MemoryBatch batch)
       throws TransferException, RpcException, InterruptedException {
-    View at = viewOf(transfer.region());
+    View at = viewOf(remote, transfer.region());
     for (int i = 0; i < batch.size(); i++) {
       if (!batch.isCoveredBy(at.known, i)) {
-        at = learn(transfer, batch.offset(i), batch.end(i), batch.changes());
+        at = learn(remote, transfer, batch.offset(i), batch.end(i), batch.changes());
       }
     }
     if (batch.isCoveredBy(at.known)) {
@@ -165,24 +130,25 @@ public final class RemoteMemory implements AutoCloseable {
     return true;
   }
 
-  private View viewOf(RemoteRegionState state) {
+  private View viewOf(RemoteRegion remote, RemoteRegionState state) {
     View at = view;
-    return at != null && at.region == state ? at : new View(state, ExposureMap.EMPTY);
+    return at != null && at.region == state ? at : new View(remote, state, ExposureMap.EMPTY);
   }
 
-  private synchronized View add(RemoteRegionState state, ExposureMap told, long size) {
-    ExposureMap known = viewOf(state).known;
+  private synchronized View add(
+      RemoteRegion remote, RemoteRegionState state, ExposureMap told, long size) {
+    ExposureMap known = viewOf(remote, state).known;
     for (int i = 0; i < told.size() && told.get(i).offset() < size; i++) {
       Entry entry = told.get(i);
       known = known.with(entry.to(size));
     }
-    View made = new View(state, known);
+    View made = new View(remote, state, known);
     view = made;
     return made;
   }
 
   /** Has the home expose a range. Holes stay unknown, unless the batch changes anything. */
-  private View learn(Transfer transfer, long offset, long end, boolean write)
+  private View learn(RemoteRegion remote, Transfer transfer, long offset, long end, boolean write)
       throws TransferException, RpcException, InterruptedException {
     long size = sizeFor(transfer, end);
     ExposureMap told;
@@ -199,7 +165,7 @@ public final class RemoteMemory implements AutoCloseable {
     } else {
       told = transfer.expose(offset, end, end, false);
     }
-    return add(transfer.region(), told, sizeFor(transfer, end));
+    return add(remote, transfer.region(), told, sizeFor(transfer, end));
   }
 
   private static ExposureMap exposeForWriting(
@@ -243,7 +209,7 @@ public final class RemoteMemory implements AutoCloseable {
         if (byCall && batch.isAtomic(i)) {
           batch.execute(link.connection(), deadline);
           batch.begin(link);
-          batch.old(i, changeByCall(batch, i, called));
+          batch.old(i, changeByCall(at.remote, batch, i, called));
           called = true;
         } else {
           batch.post(at.known, i, link.connection(), deadline);
@@ -280,7 +246,8 @@ public final class RemoteMemory implements AutoCloseable {
   }
 
   /** The home does this once, even if the call is repeated. */
-  private long changeByCall(MemoryBatch batch, int operation, boolean afterOthers) {
+  private static long changeByCall(
+      RemoteRegion region, MemoryBatch batch, int operation, boolean afterOthers) {
     ChangeWord.Builder change =
         ChangeWord.newBuilder()
             .setOffset(batch.offset(operation))
@@ -328,17 +295,12 @@ public final class RemoteMemory implements AutoCloseable {
   }
 
   public RegionStat stat() {
-    return follow(RemoteRegion::stat);
+    return file.stat();
   }
 
   /** Changes the size. New bytes are zeros, for which there is no memory yet. */
   public void truncate(long size) {
-    boolean unused =
-        follow(
-            at -> {
-              at.truncate(size);
-              return true;
-            });
+    file.truncate(size);
   }
 
   @Override
@@ -348,6 +310,6 @@ public final class RemoteMemory implements AutoCloseable {
 
   @Override
   public void close() {
-    region.close();
+    file.close();
   }
 }

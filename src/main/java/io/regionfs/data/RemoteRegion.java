@@ -354,8 +354,22 @@ final class RemoteRegion implements Region {
   }
 
   @Override
-  public Turn takeTurn() {
-    return appender.takeTurn();
+  public Turn takeTurn(long most) {
+    return appender.takeTurn(most);
+  }
+
+  @Override
+  public boolean hasMemory(long offset, int length) {
+    RemoteRegionState at = state;
+    return at != null && at.exposures().covers(offset, offset + length, false);
+  }
+
+  @Override
+  public void reserve(long offset, long length) {
+    long end = offset + length;
+    if (!untilDone(transfer -> writer.writable(transfer, offset, end, end) != null)) {
+      Region.super.reserve(offset, length);
+    }
   }
 
   /** Whether the home carries out appends, so that no range is reserved for them. */
@@ -472,7 +486,7 @@ final class RemoteRegion implements Region {
     return homes.options().attemptFor(bytes);
   }
 
-  private static Local local(TransferBuffer source, int position, int length) {
+  static Local local(TransferBuffer source, int position, int length) {
     MappedBuffer buffer = MappedBuffer.of(source);
     if (position < 0 || length < 0 || position > buffer.capacity() - length) {
       throw new IllegalArgumentException(

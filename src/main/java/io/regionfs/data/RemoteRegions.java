@@ -6,6 +6,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.AdoptCopy;
@@ -49,7 +50,7 @@ public final class RemoteRegions implements Regions {
   /** For regions that this host opens as their user. */
   private final RemoteAccess access;
 
-  /** For copies, and for programs that use regions as memory. */
+  /** For copies. */
   private final RemoteAccess plainAccess;
 
   private final MemoryBatches batches;
@@ -187,13 +188,10 @@ public final class RemoteRegions implements Regions {
 
   /** Opens a region that exists, for a program that uses it as memory. The caller closes it. */
   @MustBeClosed
-  public RemoteMemory openMemory(InodeId inode, NodeId home) {
-    return new RemoteMemory(
-        inode,
-        home,
-        now -> new RemoteRegion(new CallTarget(inode), now, false, plainAccess),
-        homes,
-        batches);
+  @SuppressWarnings("MustBeClosedChecker") // closed with the result
+  public RemoteMemory openMemory(InodeId inode, Layout layout) {
+    LayoutRegion file = new ClusterRegions(this, homes.metadata()).open(inode, layout, false);
+    return new RemoteMemory(inode, file, homes, batches);
   }
 
   @Override

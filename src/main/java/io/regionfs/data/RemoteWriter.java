@@ -83,6 +83,7 @@ final class RemoteWriter {
   RemoteWriter(RemoteWriter other) {
     floor = other.floor;
     alone = true;
+    pieceBytes = other.pieceBytes;
   }
 
   void noEarlierThan(Instant time) {

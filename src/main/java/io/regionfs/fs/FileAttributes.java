@@ -69,7 +69,9 @@ final class FileAttributes {
 
   private RegionStat statAtHome(Attributes file) {
     try (var hold = inodes.pin(file.inode())) {
-      return hold != null ? hold.inode().region().stat() : regions.stat(file.inode(), file.home());
+      return hold != null
+          ? hold.inode().region().stat()
+          : regions.stat(file.inode(), file.layout());
     }
   }
 
@@ -136,10 +138,7 @@ final class FileAttributes {
       if (hold != null) {
         hold.inode().region().setModified(time);
       } else if (file.atHome() || file.size() > 0) {
-        try (Region region =
-            file.stripes().exist()
-                ? regions.open(file.inode(), file.stripes(), false)
-                : regions.open(file.inode(), file.home(), false)) {
+        try (Region region = regions.open(file.inode(), file.layout(), false)) {
           region.setModified(time);
         }
       }

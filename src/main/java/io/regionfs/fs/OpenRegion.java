@@ -8,9 +8,8 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.NodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.RegionStat;
-import io.regionfs.model.Stripes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.TimeUnit;
@@ -50,12 +49,7 @@ final class OpenRegion {
   /** Signalled when the region has been attached. */
   private final Condition attached;
 
-  private NodeId home = NodeId.NONE;
-
-  private Stripes stripes = Stripes.NONE;
-
-  /** On how many hosts the bytes should be. */
-  private int copiesWanted = 1;
+  private Layout layout = Layout.NONE;
 
   /** As far as this node knows, nobody has ever written the file, so there may be no region. */
   private boolean untouched;
@@ -149,9 +143,7 @@ final class OpenRegion {
    * before that.
    */
   void learn(Attributes attributes) {
-    home = attributes.home();
-    stripes = attributes.stripes();
-    copiesWanted = attributes.copies().wanted();
+    layout = attributes.layout();
     untouched = attributes.size() == 0 && !attributes.atHome();
     justBegun = attributes.size() == 0 && attributes.atHome();
   }
@@ -195,9 +187,7 @@ final class OpenRegion {
 
   /** This node made the file, and no other node has had a write session before. */
   void created(Attributes file, boolean write) {
-    home = file.home();
-    stripes = file.stripes();
-    copiesWanted = file.copies().wanted();
+    layout = file.layout();
     untouched = region == null && !write;
     if (write) {
       noEarlierThan(file.ctime());
@@ -217,10 +207,10 @@ final class OpenRegion {
 
   @SuppressWarnings("MustBeClosed") // closed here or by close()
   private void make(@Nullable Instant mtime) {
-    Region made = stripes.exist() ? regions.open(id, stripes, true) : regions.open(id, home, true);
+    Region made = regions.open(id, layout, true);
     try {
-      if (copiesWanted > 1) {
-        regions.keepCopies(id, home, copiesWanted);
+      if (layout.wanted() > 1) {
+        regions.keepCopies(id, layout, layout.wanted());
       }
       if (mtime != null) {
         made.setModified(mtime);
@@ -284,8 +274,7 @@ final class OpenRegion {
   /** Attaches a region that must exist. EIO if it is lost or not made yet. */
   @SuppressWarnings("MustBeClosed") // closed here or by close()
   private void attachExisting() {
-    Region existing =
-        stripes.exist() ? regions.open(id, stripes, false) : regions.open(id, home, false);
+    Region existing = regions.open(id, layout, false);
     try {
       if (justBegun) {
         existing.stat();
@@ -318,7 +307,7 @@ final class OpenRegion {
     if (!passingDecided) {
       try {
         passed =
-            policy.allows(home, write, regions.hasRoomToGrow()) && policy.hasDescriptor()
+            policy.allows(layout.home(), write, regions.hasRoomToGrow()) && policy.hasDescriptor()
                 ? backingFile()
                 : null;
       } catch (FsException e) {
@@ -335,7 +324,7 @@ final class OpenRegion {
       attachExisting();
     }
     Region region = this.region;
-    return region == null || stripes.exist() ? null : region.passThrough();
+    return region == null ? null : region.passThrough();
   }
 
   /** A request has failed with ENOSPC. A file that is passed through could not move elsewhere. */
@@ -395,12 +384,12 @@ final class OpenRegion {
     }
     try {
       Region region = this.region;
-      return region != null ? region.finalStat() : regions.stat(id, home);
+      return region != null ? region.finalStat() : regions.stat(id, layout);
     } catch (FsException e) {
       if (e.errno() == Errno.EINTR || e.errno() == Errno.ETIMEDOUT) {
         throw e;
       }
-      LOG.warn("inode {} is closed with its home {} away: {}", id, home, e.getMessage());
+      LOG.warn("inode {} is closed with its home {} away: {}", id, layout.home(), e.getMessage());
       return null;
     }
   }

@@ -450,7 +450,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   public boolean isCacheable(Attributes file) {
     NodeId home = file.home();
     if (home.equals(self)) {
-      return file.stripes().exist();
+      return file.layout().hasSeveralParts();
     }
     Boolean program = programs.get(home);
     if (program == null) {

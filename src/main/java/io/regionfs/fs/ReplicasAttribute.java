@@ -32,7 +32,7 @@ final class ReplicasAttribute {
   void set(InodeId inode, byte[] value, int flags) {
     Attributes attributes = requireFileOrDirectory(inode);
     int wanted = parse(value);
-    if (wanted > 1 && attributes.type() == FileType.FILE && attributes.stripes().exist()) {
+    if (wanted > 1 && attributes.type() == FileType.FILE && attributes.layout().hasSeveralParts()) {
       throw AttributeRefusal.of(
           Metadata.REPLICAS,
           Errno.EINVAL,
@@ -61,7 +61,7 @@ final class ReplicasAttribute {
   private void tellHome(Attributes file, int wanted) {
     boolean written = file.atHome() || file.size() > 0;
     if (file.type() == FileType.FILE && written) {
-      regions.keepCopies(file.inode(), file.home(), wanted);
+      regions.keepCopies(file.inode(), file.layout(), wanted);
     }
   }
 

@@ -126,7 +126,7 @@ final class SmallFiles implements AutoCloseable {
             && file.size() > 0
             && file.size() <= MOST_FILE_BYTES
             && !file.home().equals(self)
-            && !file.stripes().exist();
+            && !file.layout().hasSeveralParts();
     return small ? file : null;
   }
 

@@ -51,18 +51,18 @@ record JoinedCluster(ClusterAddress address, ClusterClient client, boolean isRea
   @MustBeClosed
   @SuppressWarnings("MustBeClosedChecker") // closed with the result
   public OpenMemory memory(Attributes file, OpenMode mode, Runnable close) {
-    if (file.stripes().exist()) {
+    if (file.layout().hasSeveralParts()) {
       throw new FsException(
           Errno.EOPNOTSUPP, "the file's memory is on several hosts: use it as a file");
     }
     if (file.size() == 0) {
       client.regions().open(file.inode(), file.home(), true).close();
-      if (file.copies().wanted() > 1) {
-        client.regions().keepCopies(file.inode(), file.home(), file.copies().wanted());
+      if (file.layout().wanted() > 1) {
+        client.regions().keepCopies(file.inode(), file.home(), file.layout().wanted());
       }
     }
     return new OpenMemory(
-        client.regions().openMemory(file.inode(), file.home()),
+        client.regions().openMemory(file.inode(), file.layout()),
         client.fabric(),
         mode.reads(),
         mode.writes(),

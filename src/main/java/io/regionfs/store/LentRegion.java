@@ -195,6 +195,28 @@ public final class LentRegion {
     }
   }
 
+  /** Writes bytes and leaves the size as it is. The caller has the turn to append. */
+  void fill(long offset, long length, MemoryBytes.Source source) {
+    Boolean unused = lentSlot.withAllowance(() -> tryLockToStore(offset, length, 0));
+    try {
+      if (lentSlot.direct() != null) {
+        throw new FsException(Errno.EIO, "a part of file " + inode + " is passed through");
+      }
+      memory.bytes().write(offset, length, source);
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  boolean hasMemory(long offset, long length) {
+    lock.shared();
+    try {
+      return memory.extents().contains(offset, offset + length);
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
   /** Writes at the end and returns the offset. The caller has the turn to append. */
   public long append(long length, MemoryBytes.Source source) {
     while (true) {
@@ -240,7 +262,7 @@ public final class LentRegion {
    * between the size and the range are zeros.
    */
   private void lockToStore(long offset, long length) {
-    Boolean unused = lentSlot.withAllowance(() -> tryLockToStore(offset, length));
+    Boolean unused = lentSlot.withAllowance(() -> tryLockToStore(offset, length, offset));
   }
 
   /** Makes sure that a later write of this range finds memory. Nobody can see this. */
@@ -295,10 +317,10 @@ public final class LentRegion {
     }
   }
 
-  private boolean tryLockToStore(long offset, long length) {
+  private boolean tryLockToStore(long offset, long length, long cleanTo) {
     lock.sharedToWrite();
     if (lentSlot.direct() != null
-        || (memory.extents().contains(offset, offset + length) && shape.isCleanTo(offset))) {
+        || (memory.extents().contains(offset, offset + length) && shape.isCleanTo(cleanTo))) {
       return true;
     }
     lock.unlockShared();
@@ -306,7 +328,7 @@ public final class LentRegion {
     try {
       if (lentSlot.direct() == null) {
         memory.allocate(offset, offset + length);
-        shape.cleanTo(offset);
+        shape.cleanTo(cleanTo);
       }
       lock.sharedToo();
       return true;

@@ -133,7 +133,7 @@ public final class LocalRegion implements Region {
     }
   }
 
-  /** Makes sure that a later write of this range finds memory. Nobody can see this. */
+  @Override
   public void reserve(long offset, long length) {
     allocating(() -> region.reserve(offset, length));
   }
@@ -177,9 +177,52 @@ public final class LocalRegion implements Region {
   }
 
   @Override
-  public Turn takeTurn() {
+  public Turn takeTurn(long most) {
     region.appendTurn().enter();
-    return () -> region.appendTurn().leave();
+    try {
+      return new LocalTurn(region.slot().epoch(), stat().size());
+    } catch (RuntimeException e) {
+      region.appendTurn().leave();
+      throw e;
+    }
+  }
+
+  private final class LocalTurn implements Turn {
+    private final int epoch;
+    private final long size;
+
+    LocalTurn(int epoch, long size) {
+      this.epoch = epoch;
+      this.size = size;
+    }
+
+    @Override
+    public long size() {
+      return size;
+    }
+
+    @Override
+    public void fill(long offset, TransferBuffer source, int position, int length) {
+      allocating(() -> region.fill(offset, length, from(source, position, length)));
+      counts.written(length);
+    }
+
+    @Override
+    public void commit(long end) {
+      if (!region.lentSlot().commit(epoch, end)) {
+        throw new FsException(Errno.EAGAIN, "the region was cut");
+      }
+    }
+
+    @Override
+    public void close() {
+      region.appendTurn().leave();
+    }
+  }
+
+  @Override
+  public boolean hasMemory(long offset, int length) {
+    return region.hasMemory(offset, length);
   }
 
   @Override

@@ -60,6 +60,7 @@ import org.jspecify.annotations.Nullable;
  */
 @SuppressWarnings("MustBeClosedChecker") // closed in close()
 final class MovingHomes implements AutoCloseable {
+  static final long MEMORY_BYTES = 64 << 20;
   static final NodeId ONE = new NodeId(7);
   static final NodeId TWO = new NodeId(8);
   static final NodeId THREE = new NodeId(9);
@@ -130,7 +131,7 @@ final class MovingHomes implements AutoCloseable {
       remote = new RemoteRegions(metadata(), fabric, transport, RemoteOptions.defaults(), leases);
       memory =
           LentMemory.open(
-              new LentMemoryOptions(directory, 64 << 20, 256L << 20),
+              new LentMemoryOptions(directory, MEMORY_BYTES, 256L << 20),
               fabric,
               listener.address(),
               remote::newBuffer);
@@ -313,6 +314,30 @@ final class MovingHomes implements AutoCloseable {
             0, 0, List.of(new ReplicaSet(home, copies.hosts(), List.of(), copies.wanted()))));
   }
 
+  /** Tells the service of a file whose regions the caller makes. */
+  void declare(InodeId inode, Layout layout) {
+    Instant time = Instant.EPOCH;
+    files.put(
+        inode,
+        new Attributes(
+            inode,
+            FileType.FILE,
+            0644,
+            0,
+            0,
+            1,
+            0,
+            0,
+            time,
+            time,
+            time,
+            time,
+            true,
+            false,
+            0,
+            layout));
+  }
+
   /** Makes a region with copies. */
   void make(InodeId inode, int wanted) {
     files.put(inode, file(inode, ONE, Instant.EPOCH, new Copies(wanted, List.of())));
@@ -342,6 +367,12 @@ final class MovingHomes implements AutoCloseable {
             (proxy, method, arguments) ->
                 switch (method.getName()) {
                   case "node" -> node(home((NodeId) arguments[0]));
+                  case "recentNodes" ->
+                      homes.values().stream()
+                          .filter(home -> home.alive)
+                          .map(MovingHomes::node)
+                          .toList();
+                  case "sync" -> null;
                   case "attributes" -> attributes((InodeId) arguments[0]);
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
@@ -366,7 +397,7 @@ final class MovingHomes implements AutoCloseable {
   /** The regions as programs of a home see them. */
   Regions regionsAt(NodeId id) {
     Home home = home(id);
-    return new FollowingRegions(new RoutedRegions(id, home.memory, home.remote), metadata());
+    return new ClusterRegions(id, home.memory, home.remote, metadata());
   }
 
   /** The regions as a third host sees them; the caller closes it. */
@@ -374,8 +405,8 @@ final class MovingHomes implements AutoCloseable {
     return new RemoteRegions(metadata(), fabric, transport, RemoteOptions.defaults());
   }
 
-  Regions following(RemoteRegions regions) {
-    return new FollowingRegions(regions, metadata());
+  Regions following(Regions regions) {
+    return new ClusterRegions(regions, metadata());
   }
 
   private Home home(NodeId id) {

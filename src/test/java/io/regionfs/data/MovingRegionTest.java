@@ -88,7 +88,7 @@ class MovingRegionTest {
       }
       AtomicInteger done = new AtomicInteger();
       AtomicInteger unknown = new AtomicInteger();
-      try (RemoteMemory memory = third.openMemory(INODE, homes.attributes(INODE).home())) {
+      try (RemoteMemory memory = third.openMemory(INODE, homes.attributes(INODE).layout())) {
         Parallel.run(4, index -> add(memory, done, unknown));
         MemoryBatch batch = memory.take();
         batch.readWord(8);

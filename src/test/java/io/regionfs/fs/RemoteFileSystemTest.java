@@ -3,9 +3,9 @@ package io.regionfs.fs;
 import static io.regionfs.fs.Files.refusal;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.ClusterRegions;
 import io.regionfs.data.RemoteOptions;
 import io.regionfs.data.RemoteRegions;
-import io.regionfs.data.RoutedRegions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.meta.Membership;
@@ -94,7 +94,7 @@ class RemoteFileSystemTest {
         fileSystem =
             new RegionFileSystem(
                 metadata,
-                new RoutedRegions(service.id(number), memory, remote),
+                new ClusterRegions(service.id(number), memory, remote, metadata),
                 service.id(number),
                 new FsOptions(
                     fabric.description(),

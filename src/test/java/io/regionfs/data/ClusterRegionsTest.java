@@ -7,6 +7,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import java.lang.reflect.InvocationHandler;
@@ -18,7 +19,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** What programs see while their host replaces a region's former home. */
 @Timeout(60)
-final class FollowingRegionsTest {
+final class ClusterRegionsTest {
   private static final InodeId INODE = new InodeId(1);
   private static final NodeId HOME = new NodeId(7);
   private static final RegionStat STAT = new RegionStat(5, 4096, Instant.EPOCH, Instant.EPOCH);
@@ -27,8 +28,8 @@ final class FollowingRegionsTest {
 
   private final Region found = fake(Region.class, (proxy, method, arguments) -> null);
 
-  private final FollowingRegions regions =
-      new FollowingRegions(
+  private final ClusterRegions regions =
+      new ClusterRegions(
           fake(
               Regions.class,
               (proxy, method, arguments) -> {
@@ -71,8 +72,7 @@ final class FollowingRegionsTest {
               writes.incrementAndGet();
               throw new FsException(Errno.EAGAIN, "another host may be the home");
             });
-    FollowingRegion region =
-        new FollowingRegion(INODE, 0, new FollowingRegion.Place(HOME, refusing), regions);
+    LayoutRegion region = new LayoutRegion(INODE, Layout.plain(HOME), refusing, regions);
     Runnable lost =
         () -> {
           throw new FsException(Errno.ENOLCK, "others have got the lock");

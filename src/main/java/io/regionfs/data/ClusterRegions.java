@@ -1,0 +1,196 @@
+package io.regionfs.data;
+
+import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.RegionStat;
+import io.regionfs.model.ReplicaSet;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The bytes of all files of the cluster, wherever their layouts put them. Uses the memory of this
+ * host for its own parts, and the fabric for the others.
+ */
+public final class ClusterRegions implements Regions {
+  private final NodeId self;
+  private final Regions local;
+  private final Regions remote;
+  private final Metadata metadata;
+
+  /** The caller closes the arguments. */
+  public ClusterRegions(NodeId self, Regions local, Regions remote, Metadata metadata) {
+    this.self = self;
+    this.local = local;
+    this.remote = remote;
+    this.metadata = metadata;
+  }
+
+  /** For a program that lends no memory. */
+  public ClusterRegions(Regions remote, Metadata metadata) {
+    this(NodeId.NONE, remote, remote, metadata);
+  }
+
+  Regions at(NodeId host) {
+    return host.equals(self) ? local : remote;
+  }
+
+  Metadata metadata() {
+    return metadata;
+  }
+
+  Retry retry(InodeId inode, boolean used) {
+    return new Retry(inode, this, metadata, used);
+  }
+
+  /** Repeats an operation under newer layouts until it succeeds. */
+  private <T> T follow(InodeId inode, Layout known, Function<Layout, T> operation) {
+    Retry retry = retry(inode, false);
+    for (Layout layout = known; true; ) {
+      try {
+        return operation.apply(layout);
+      } catch (PartFailure e) {
+        if (e.failure().errno() == Errno.EAGAIN && retry.hasOutlastedFailOver()) {
+          throw e.failure();
+        }
+        layout = Objects.requireNonNullElse(retry.after(e, layout), layout);
+      }
+    }
+  }
+
+  @Override
+  @MustBeClosed
+  public Region open(InodeId inode, NodeId home, boolean mayBeNew) {
+    return open(inode, Layout.plain(home), mayBeNew);
+  }
+
+  @Override
+  @MustBeClosed
+  public LayoutRegion open(InodeId inode, Layout known, boolean mayBeNew) {
+    return follow(
+        inode,
+        known,
+        now -> new LayoutRegion(inode, now, openParts(inode, now, mayBeNew ? known : null), this));
+  }
+
+  /**
+   * The region of a file under one layout. The caller closes it.
+   *
+   * @param unwritten a layout whose primaries may not have made their regions yet
+   */
+  @SuppressWarnings("MustBeClosedChecker") // closed with the result, or here
+  Region openParts(InodeId inode, Layout layout, @Nullable Layout unwritten) {
+    List<Region> parts = new ArrayList<>();
+    try {
+      for (ReplicaSet part : layout.parts()) {
+        NodeId host = part.primary();
+        boolean mayBeNew = unwritten != null && unwritten.roleOf(host) == ReplicaSet.Role.PRIMARY;
+        parts.add(PartFailure.at(parts.size(), () -> at(host).open(inode, host, mayBeNew)));
+      }
+    } catch (RuntimeException e) {
+      parts.forEach(Region::close);
+      throw e;
+    }
+    return parts.size() == 1
+        ? parts.get(0)
+        : new MultipartRegion(new Parts(layout, parts), this::areAllUpgraded);
+  }
+
+  private boolean areAllUpgraded() {
+    return metadata.recentNodes().stream().allMatch(ClusterNode::knowsLayouts);
+  }
+
+  @Override
+  public RegionStat stat(InodeId inode, NodeId home) {
+    return stat(inode, Layout.plain(home));
+  }
+
+  @Override
+  public RegionStat stat(InodeId inode, Layout known) {
+    return follow(
+        inode, known, now -> Parts.sum(atPrimaries(now, host -> at(host).stat(inode, host))));
+  }
+
+  @Override
+  public void keepCopies(InodeId inode, NodeId home, int wanted) {
+    keepCopies(inode, Layout.plain(home), wanted);
+  }
+
+  @Override
+  public void keepCopies(InodeId inode, Layout known, int wanted) {
+    Function<NodeId, Boolean> keep =
+        host -> {
+          at(host).keepCopies(inode, host, wanted);
+          return true;
+        };
+    var unused = follow(inode, known, now -> atPrimaries(now, keep));
+  }
+
+  private static <T> List<T> atPrimaries(Layout layout, Function<NodeId, T> call) {
+    List<T> answers = new ArrayList<>();
+    for (ReplicaSet part : layout.parts()) {
+      answers.add(PartFailure.at(answers.size(), () -> call.apply(part.primary())));
+    }
+    return answers;
+  }
+
+  @Override
+  public Map<InodeId, byte[]> readSmall(List<InodeId> files, NodeId home) {
+    return at(home).readSmall(files, home);
+  }
+
+  @Override
+  public void drop(InodeId inode, NodeId home) {
+    at(home).drop(inode, home);
+  }
+
+  @Override
+  public void replaceLost(InodeId inode, NodeId copy) {
+    at(copy).replaceLost(inode, copy);
+  }
+
+  @Override
+  public void move(InodeId inode, NodeId from, NodeId to) {
+    metadata.sync(); // the file may be new in a delegated directory
+    remote.move(inode, from, to);
+  }
+
+  @Override
+  public void end(InodeId inode) {
+    local.end(inode);
+  }
+
+  @Override
+  public boolean isUsedByKernel(InodeId inode) {
+    return local.isUsedByKernel(inode);
+  }
+
+  @Override
+  public boolean hasRoomToGrow() {
+    return local.hasRoomToGrow();
+  }
+
+  @Override
+  public boolean hasRoom() {
+    return local.hasRoom();
+  }
+
+  /** Returns registered memory, which local and remote regions accept. */
+  @Override
+  @MustBeClosed
+  public TransferBuffer newBuffer(int bytes) {
+    return remote.newBuffer(bytes);
+  }
+
+  /** Does nothing: the caller of the constructor closes the regions. */
+  @Override
+  public void close() {}
+}

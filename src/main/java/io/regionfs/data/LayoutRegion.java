@@ -1,0 +1,200 @@
+package io.regionfs.data;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
+import io.regionfs.model.RegionStat;
+import java.time.Instant;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The bytes of an open file, under whatever layout the file has. An operation goes to the region of
+ * the only part, or to a {@link MultipartRegion}. If a host refuses it, it is repeated under the
+ * new layout ({@link Retry}). If a host is full, {@link Growth} changes the layout first.
+ *
+ * <p>The repetition is safe, because a former primary refuses all operations before anybody learns
+ * of the new one, and because the size of a file changes in one step, at the first part.
+ */
+public final class LayoutRegion implements Region {
+  /** How often the layout changes for one operation, because a host is full. */
+  private static final int MOST_GROWTHS = 3;
+
+  private final InodeId inode;
+  private final ClusterRegions regions;
+  private final Object growing = new Object();
+  private volatile View view;
+  private volatile @Nullable Instant notBefore;
+
+  /** Whether any operation has succeeded. */
+  private volatile boolean used;
+
+  private record View(Layout layout, Region region) {}
+
+  /** {@link #close} closes the region. */
+  LayoutRegion(InodeId inode, Layout layout, Region region, ClusterRegions regions) {
+    this.inode = inode;
+    this.regions = regions;
+    this.view = new View(layout, region);
+  }
+
+  /** Carries out an operation for which no room is made. */
+  <T> T follow(Function<Region, T> operation) {
+    return follow(0, operation);
+  }
+
+  /**
+   * @param growth how many bytes of memory the operation may need
+   */
+  private <T> T follow(long growth, Function<Region, T> operation) {
+    Retry retry = null;
+    int growths = 0;
+    View at = view;
+    Layout next = null;
+    while (true) {
+      PartFailure failed;
+      try {
+        if (retry != null) {
+          AttemptGuard.check(); // also if this host is the primary, which no connection tells
+          at = next == null ? view : reopen(at, next);
+          next = null;
+        }
+        T result = operation.apply(at.region);
+        if (!used) {
+          used = true;
+        }
+        return result;
+      } catch (FsException e) {
+        failed = new PartFailure(0, e);
+      } catch (PartFailure e) {
+        failed = e;
+      }
+      retry = retry != null ? retry : regions.retry(inode, used);
+      Layout tried = next != null ? next : at.layout;
+      if (failed.failure().errno() == Errno.ENOSPC && growth > 0 && growths++ < MOST_GROWTHS) {
+        synchronized (growing) { // of several threads that need memory, one changes the layout
+          next = new Growth(inode, regions).makeRoom(tried, failed, growth);
+        }
+      } else {
+        Layout newer = retry.after(failed, tried);
+        next = newer != null ? newer : next;
+      }
+    }
+  }
+
+  private synchronized View reopen(View failed, Layout layout) {
+    if (view.region.equals(failed.region)) {
+      Region region = regions.openParts(inode, layout, null);
+      Instant time = notBefore;
+      if (time != null) {
+        region.noEarlierThan(time);
+      }
+      view = new View(layout, region);
+      failed.region.close();
+    }
+    return view;
+  }
+
+  private void run(long growth, Consumer<Region> operation) {
+    Boolean unused =
+        follow(
+            growth,
+            region -> {
+              operation.accept(region);
+              return true;
+            });
+  }
+
+  @Override
+  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    run(0, region -> region.read(offset, length, staging, sink));
+  }
+
+  @Override
+  public void write(long offset, TransferBuffer source, int position, int length) {
+    run(length, region -> region.write(offset, source, position, length));
+  }
+
+  @Override
+  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
+    run(runs.last(), region -> region.overwrite(offset, source, position, runs));
+  }
+
+  @Override
+  public long append(TransferBuffer source, int position, int length) {
+    long id = ThreadLocalRandom.current().nextLong();
+    return follow(length, region -> region.append(source, position, length, id));
+  }
+
+  @Override
+  public long copyFrom(Region source, long from, long to, long length) {
+    Region other = source instanceof LayoutRegion file ? file.view.region : source;
+    return follow(
+        length,
+        region -> {
+          try {
+            return region.copyFrom(other, from, to, length);
+          } catch (FsException e) {
+            if (e.errno() == Errno.EIO) {
+              return NOT_AT_HOME; // either of them may have moved: copying through this host tells
+            }
+            throw e;
+          }
+        });
+  }
+
+  @Override
+  public RegionStat stat() {
+    return follow(Region::stat);
+  }
+
+  @Override
+  public RegionStat finalStat() {
+    return follow(Region::finalStat);
+  }
+
+  @Override
+  public void truncate(long size) {
+    run(0, region -> region.truncate(size));
+  }
+
+  @Override
+  public void allocate(FallocateMode mode, long offset, long length) {
+    run(length, region -> region.allocate(mode, offset, length));
+  }
+
+  @Override
+  public void setModified(Instant mtime) {
+    run(0, region -> region.setModified(mtime));
+  }
+
+  @Override
+  public void noEarlierThan(Instant time) {
+    notBefore = time;
+    view.region.noEarlierThan(time);
+  }
+
+  @Override
+  public long seek(long offset, boolean hole) {
+    return follow(region -> region.seek(offset, hole));
+  }
+
+  @Override
+  public @Nullable BackingFile passThrough() {
+    return this.<@Nullable BackingFile>follow(Region::passThrough);
+  }
+
+  @Override
+  public boolean isPassedThroughAtHome() {
+    return view.region.isPassedThroughAtHome();
+  }
+
+  @Override
+  public synchronized void close() {
+    view.region.close();
+  }
+}

@@ -1,0 +1,344 @@
+package io.regionfs.data;
+
+import static io.regionfs.data.Parts.FIRST;
+
+import io.regionfs.data.Parts.Piece;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.FsException;
+import io.regionfs.model.RegionStat;
+import io.regionfs.posix.Memory;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+
+/**
+ * A file of several parts, under one layout. Each part is a sparse region that has its bytes at the
+ * file's own offsets. The first part has the file's size, and all bytes below that size are in
+ * place. What another part lacks there is a hole.
+ *
+ * <p>Reads and overwrites go straight to their parts, and are repeated if the file may have shrunk
+ * meanwhile ({@link KnownSize}). Everything that changes the size is a {@link SizeChange}.
+ */
+final class MultipartRegion implements Region {
+  /** Memory is allocated in steps of this length, so that the list of pieces stays short. */
+  private static final long ALLOCATED_BYTES = 64 << 20;
+
+  private final Parts parts;
+  private final BooleanSupplier allTakeTurns;
+  private volatile KnownSize known = KnownSize.NONE;
+
+  /**
+   * @param parts {@link #close} closes them
+   * @param allTakeTurns whether no node of the former release lives
+   */
+  MultipartRegion(Parts parts, BooleanSupplier allTakeTurns) {
+    this.parts = parts;
+    this.allTakeTurns = allTakeTurns;
+    long piece = parts.layout().isStriped() ? parts.layout().stripeBytes() : MAX_SIZE;
+    parts.regions().forEach(part -> part.writesInPiecesOf(piece));
+  }
+
+  private KnownSize readSize() {
+    KnownSize now = KnownSize.read(parts);
+    known = now;
+    return now;
+  }
+
+  /** A size that the file has had. It is the present one if it is less than {@code end}. */
+  private KnownSize sizeFor(long end) {
+    KnownSize size = known;
+    return end <= size.bytes() ? size : readSize();
+  }
+
+  /** Whether the file had this size all the time while the pieces were transferred. */
+  private boolean hasLasted(KnownSize size, List<Piece> pieces) {
+    return size.isConfirmedBy(parts, pieces) || size.lastedUntil(readSize());
+  }
+
+  private void inTurn(long most, Consumer<SizeChange> change) {
+    Boolean unused =
+        SizeChange.run(
+            parts,
+            allTakeTurns,
+            most,
+            turn -> {
+              change.accept(turn);
+              return true;
+            });
+  }
+
+  @Override
+  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    OffsetChecks.checkOffset(offset);
+    long wanted = offset + Math.min(Math.min(length, staging.capacity()), MAX_SIZE - offset);
+    if (parts.layout().partAt(offset) == FIRST && wanted <= parts.layout().runEnd(offset)) {
+      parts.change(FIRST, first -> first.read(offset, length, staging, sink));
+      return;
+    }
+    MappedBuffer buffer = MappedBuffer.of(staging);
+    while (true) {
+      KnownSize size = sizeFor(wanted);
+      long end = Math.max(offset, Math.min(wanted, size.bytes()));
+      List<Piece> pieces = parts.pieces(offset, end);
+
+      parts.forEach(
+          pieces, (part, piece) -> read(part, piece, buffer.from((int) (piece.offset() - offset))));
+      if (hasLasted(size, pieces)) {
+        sink.accept(buffer.address(), (int) (end - offset));
+        return;
+      }
+    }
+  }
+
+  /** What the part lacks is a hole, because the piece lies below a size that was read before. */
+  private static void read(Region part, Piece piece, MappedBuffer target) {
+    part.read(
+        piece.offset(),
+        piece.length(),
+        target,
+        (address, count) -> {
+          if (address != target.address()) {
+            Memory.copy(address, target.address(), count);
+          }
+          Memory.fill(target.address() + count, piece.length() - count, (byte) 0);
+        });
+  }
+
+  @Override
+  public void write(long offset, TransferBuffer source, int position, int length) {
+    OffsetChecks.checkWrite(offset, length);
+    long end = offset + length;
+    boolean done = length == 0;
+    while (!done) {
+      KnownSize size = sizeFor(end);
+      if (end <= size.bytes()) {
+        List<Piece> pieces = parts.pieces(offset, end);
+        reserve(pieces);
+        overwrite(pieces, source, position - offset);
+        done = hasLasted(size, pieces);
+      } else {
+        done =
+            SizeChange.run(
+                parts,
+                allTakeTurns,
+                end - size.bytes(),
+                turn -> extendBy(turn, size, offset, source, position, length));
+      }
+    }
+  }
+
+  /** Returns false if the size has changed so that the write has to begin again. */
+  private boolean extendBy(
+      SizeChange turn,
+      KnownSize before,
+      long offset,
+      TransferBuffer source,
+      int position,
+      int length) {
+    if (turn.size() >= offset + length || turn.size() < before.bytes()) {
+      return false;
+    }
+    if (offset < turn.size()) {
+      reserve(parts.pieces(offset, offset + length));
+    }
+    turn.write(offset, source, position, length);
+    return true;
+  }
+
+  /** Gets memory for all pieces before the first is written, so that ENOSPC changes no byte. */
+  private void reserve(List<Piece> pieces) {
+    if (pieces.size() > 1) {
+      List<Piece> missing = new ArrayList<>(pieces);
+      missing.removeIf(
+          one -> parts.ask(one.part(), at -> at.hasMemory(one.offset(), one.length())));
+      parts.forEach(missing, (part, piece) -> part.reserve(piece.offset(), piece.length()));
+    }
+  }
+
+  /**
+   * Never extends the first part, even if the file has shrunk.
+   *
+   * @param origin where the file's first byte would be in the buffer
+   */
+  private void overwrite(List<Piece> pieces, TransferBuffer source, long origin) {
+    parts.forEach(
+        pieces,
+        (part, piece) -> {
+          int position = (int) (origin + piece.offset());
+          if (piece.part() == FIRST) {
+            part.overwrite(piece.offset(), source, position, PageRuns.whole(piece.length()));
+          } else {
+            part.write(piece.offset(), source, position, piece.length());
+          }
+        });
+  }
+
+  @Override
+  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
+    OffsetChecks.checkWrite(offset, runs.last());
+    KnownSize size;
+    List<Piece> pieces;
+    do {
+      size = sizeFor(offset + runs.last());
+      pieces = new ArrayList<>();
+      for (int run = 0; run < runs.size(); run++) {
+        long end = Math.min(size.bytes(), offset + runs.end(run));
+        pieces.addAll(parts.pieces(offset + runs.start(run), end));
+      }
+      overwrite(pieces, source, position - offset);
+    } while (!hasLasted(size, pieces));
+  }
+
+  @Override
+  public long append(TransferBuffer source, int position, int length) {
+    OffsetChecks.checkOffset(length);
+    if (length == 0) {
+      return parts.size(FIRST);
+    }
+    return SizeChange.run(
+        parts,
+        allTakeTurns,
+        length,
+        turn -> {
+          turn.write(turn.size(), source, position, length);
+          return turn.size();
+        });
+  }
+
+  @Override
+  public RegionStat stat() {
+    return Parts.sum(ofAll(Region::stat));
+  }
+
+  /** Also frees the leftovers of changes that have failed. */
+  @Override
+  public RegionStat finalStat() {
+    List<RegionStat> all = ofAll(Region::finalStat);
+    if (all.stream().allMatch(part -> part.size() <= all.get(FIRST).size())) {
+      return Parts.sum(all);
+    }
+    SizeChange.tryTo(() -> inTurn(0, turn -> turn.freeLeftovers(Long.MAX_VALUE)));
+    return stat();
+  }
+
+  private List<RegionStat> ofAll(Function<Region, RegionStat> stat) {
+    return IntStream.range(0, parts.count()).mapToObj(part -> parts.ask(part, stat)).toList();
+  }
+
+  @Override
+  public void truncate(long size) {
+    OffsetChecks.checkSize(size);
+    inTurn(0, turn -> turn.truncate(size));
+  }
+
+  @Override
+  public void allocate(FallocateMode mode, long offset, long length) {
+    if (mode == FallocateMode.PUNCH_HOLE) {
+      punch(offset, length);
+      return;
+    }
+    OffsetChecks.checkAllocation(offset, length);
+    long end = offset + length;
+    inTurn(0, turn -> turn.freeLeftovers(end)); // later, the new memory would go with them
+    try {
+      allocatePieces(FallocateMode.ALLOCATE_KEEP_SIZE, offset, end);
+    } catch (PartFailure | FsException e) {
+      boolean interrupted = Thread.interrupted();
+      SizeChange.tryTo(() -> inTurn(0, turn -> turn.free(offset, end)));
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
+      throw e;
+    }
+    if (mode == FallocateMode.ZERO_RANGE || mode == FallocateMode.ZERO_RANGE_KEEP_SIZE) {
+      allocatePieces(FallocateMode.ZERO_RANGE_KEEP_SIZE, offset, Math.min(end, parts.size(FIRST)));
+    }
+    if (mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE) {
+      inTurn(0, turn -> turn.extendOverMemory(offset, end));
+    }
+  }
+
+  private void allocatePieces(FallocateMode mode, long offset, long end) {
+    for (long at = offset; at < end; at += ALLOCATED_BYTES) {
+      parts.forEach(
+          parts.pieces(at, Math.min(end, at + ALLOCATED_BYTES)),
+          (part, piece) -> part.allocate(mode, piece.offset(), piece.length()));
+    }
+  }
+
+  /** Changes nothing if one of the hosts is away when it begins. */
+  private void punch(long offset, long length) {
+    OffsetChecks.checkAllocation(offset, length);
+    int[] touched =
+        IntStream.range(0, parts.count())
+            .filter(part -> parts.overlaps(part, offset, offset + length))
+            .toArray();
+    for (int part : touched) {
+      long unused = parts.size(part);
+    }
+    for (int part : touched) {
+      parts.change(part, region -> region.allocate(FallocateMode.PUNCH_HOLE, offset, length));
+    }
+  }
+
+  @Override
+  public void setModified(Instant mtime) {
+    for (int part = 0; part < parts.count(); part++) {
+      parts.change(part, region -> region.setModified(mtime));
+    }
+  }
+
+  @Override
+  public void noEarlierThan(Instant time) {
+    parts.regions().forEach(part -> part.noEarlierThan(time));
+  }
+
+  /** Takes one call for each part to skip a hole, and one for each stripe to skip data. */
+  @Override
+  public long seek(long offset, boolean hole) {
+    OffsetChecks.checkOffset(offset);
+    long size = parts.size(FIRST);
+    long found = hole ? nextHole(offset, size) : nextData(offset, size);
+    if (offset >= size || (!hole && found == size)) {
+      throw new FsException(Errno.ENXIO, "nothing to be found from " + offset);
+    }
+    return found;
+  }
+
+  private long nextHole(long offset, long size) {
+    for (long at = offset; at < size; at = parts.layout().runEnd(at)) {
+      long found = seek(parts.layout().partAt(at), at, true, at);
+      if (found < parts.layout().runEnd(at)) {
+        return Math.min(found, size);
+      }
+    }
+    return size;
+  }
+
+  private long nextData(long offset, long size) {
+    long nearest = size;
+    for (int part = 0; part < parts.count() && nearest > offset; part++) {
+      long at = parts.layout().nextOffsetIn(part, offset);
+      while (at >= 0 && at < nearest) {
+        long found = seek(part, at, false, nearest);
+        at = parts.layout().nextOffsetIn(part, found);
+        nearest = at == found ? Math.min(nearest, found) : nearest;
+      }
+    }
+    return nearest;
+  }
+
+  private long seek(int part, long offset, boolean hole, long otherwise) {
+    return parts.ask(part, region -> RegionCopy.next(region, offset, hole, otherwise));
+  }
+
+  @Override
+  public void close() {
+    parts.regions().forEach(Region::close);
+  }
+}

@@ -1,0 +1,34 @@
+package io.regionfs.data;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import java.util.function.Supplier;
+
+/** Tells {@link Retry} which part of a file has failed. It never leaves this package. */
+final class PartFailure extends RuntimeException {
+  private final int part;
+  private final FsException failure;
+
+  PartFailure(int part, FsException failure) {
+    super(null, failure, false, false);
+    this.part = part;
+    this.failure = failure;
+  }
+
+  /** Carries out an operation on a part. An interrupt is no failure of the part. */
+  static <T> T at(int part, Supplier<T> operation) {
+    try {
+      return operation.get();
+    } catch (FsException e) {
+      throw e.errno() == Errno.EINTR ? e : new PartFailure(part, e);
+    }
+  }
+
+  int part() {
+    return part;
+  }
+
+  FsException failure() {
+    return failure;
+  }
+}

@@ -1,0 +1,99 @@
+package io.regionfs.data;
+
+import io.regionfs.model.Layout;
+import io.regionfs.model.RegionStat;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/**
+ * The open regions of a file's parts, and which of them has which bytes. A failure of a region is
+ * thrown as a {@link PartFailure}.
+ */
+record Parts(Layout layout, List<Region> regions) {
+  /** The part that has the file's size. */
+  static final int FIRST = 0;
+
+  /** Most bytes of a piece: a primary with backups overwrites no more in one call. */
+  private static final int MOST_PIECE_BYTES = 1 << 20;
+
+  /** Bytes in sequence that belong to one part. */
+  record Piece(int part, long offset, int length) {
+    long end() {
+      return offset + length;
+    }
+  }
+
+  int count() {
+    return regions.size();
+  }
+
+  <T> T ask(int part, Function<Region, T> question) {
+    return PartFailure.at(part, () -> question.apply(regions.get(part)));
+  }
+
+  void change(int part, Consumer<Region> change) {
+    Boolean unused =
+        ask(
+            part,
+            region -> {
+              change.accept(region);
+              return true;
+            });
+  }
+
+  /** The size of a part's region, which is that of the file only for the first part. */
+  long size(int part) {
+    return ask(part, Region::stat).size();
+  }
+
+  /** Whether any byte of a range belongs to the part. */
+  boolean overlaps(int part, long from, long to) {
+    long next = layout.nextOffsetIn(part, from);
+    return next >= 0 && next < to;
+  }
+
+  /** The pieces of a range, in ascending order. */
+  List<Piece> pieces(long from, long to) {
+    List<Piece> pieces = new ArrayList<>();
+    for (long at = from; at < to; ) {
+      int length = (int) Math.min(MOST_PIECE_BYTES, Math.min(to, layout.runEnd(at)) - at);
+      pieces.add(new Piece(layout.partAt(at), at, length));
+      at += length;
+    }
+    return pieces;
+  }
+
+  /** Does something with each piece: at all hosts at the same time, if that pays. */
+  void forEach(List<Piece> pieces, BiConsumer<Region, Piece> use) {
+    Consumer<Piece> one = piece -> change(piece.part, region -> use.accept(region, piece));
+    if (pieces.size() < 2
+        || pieces.get(pieces.size() - 1).end() - pieces.get(0).offset < FanOut.LEAST_BYTES) {
+      pieces.forEach(one);
+      return;
+    }
+    Map<Integer, List<Piece>> byPart = new LinkedHashMap<>();
+    pieces.forEach(piece -> byPart.computeIfAbsent(piece.part, p -> new ArrayList<>()).add(piece));
+    List<Runnable> works = new ArrayList<>();
+    byPart.values().forEach(some -> works.add(() -> some.forEach(one)));
+    FanOut.run(works);
+  }
+
+  /** The size of the first part, the memory of all, and the latest times. */
+  static RegionStat sum(List<RegionStat> parts) {
+    RegionStat sum = parts.get(FIRST);
+    for (RegionStat one : parts.subList(1, parts.size())) {
+      sum =
+          new RegionStat(
+              sum.size(),
+              sum.allocatedBytes() + one.allocatedBytes(),
+              one.mtime().isAfter(sum.mtime()) ? one.mtime() : sum.mtime(),
+              one.ctime().isAfter(sum.ctime()) ? one.ctime() : sum.ctime());
+    }
+    return sum;
+  }
+}

@@ -1,0 +1,144 @@
+package io.regionfs.data;
+
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides whether one operation on a file is repeated after a failure, and under which layout. A
+ * host that no longer has its part says so (EIO). The metadata service then knows whether the part
+ * has another primary. For one thread.
+ */
+final class Retry {
+  private static final Logger LOG = LoggerFactory.getLogger(Retry.class);
+
+  /**
+   * How often the primary that the metadata service names may refuse. More than once, because a
+   * part may move away and back, and again before the next attempt.
+   */
+  private static final int MOST_REFUSALS = 4;
+
+  /** How long it may refuse if the part was there before. On a busy host, it may move often. */
+  private static final long REFUSED_AFTER_USE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  private static final long FAIL_OVER_NANOS = TimeUnit.SECONDS.toNanos(30);
+  private static final int FAIL_OVER_PAUSE_MILLIS = 50;
+  private static final int BUSY_PAUSE_MILLIS = 8;
+
+  private final InodeId inode;
+  private final Regions hosts;
+  private final Metadata metadata;
+  private final boolean used;
+  private final long start = System.nanoTime();
+  private int refusals;
+
+  /**
+   * @param used whether an operation on the file has succeeded before
+   */
+  Retry(InodeId inode, Regions hosts, Metadata metadata, boolean used) {
+    this.inode = inode;
+    this.hosts = hosts;
+    this.metadata = metadata;
+    this.used = used;
+  }
+
+  /**
+   * Returns the layout for the next attempt; null: the same regions are to be used again.
+   *
+   * @throws FsException the failure, if another attempt is of no use
+   */
+  @Nullable Layout after(PartFailure failed, Layout known) {
+    FsException failure = failed.failure();
+    if (failure.errno() == Errno.EAGAIN) {
+      pause(ThreadLocalRandom.current().nextInt(1, BUSY_PAUSE_MILLIS), failure);
+      return null;
+    }
+    if (failure.errno() != Errno.EIO) {
+      throw failure;
+    }
+    NodeId former = known.part(failed.part()).primary();
+    Layout now = locate(failed.part(), former, failure);
+    refusals = isPrimary(now, failed.part(), former) ? refusals + 1 : 0;
+    if (refusals >= MOST_REFUSALS && (!used || isLaterThan(REFUSED_AFTER_USE_NANOS))) {
+      throw failure; // the part has not moved: it is lost
+    }
+    if (refusals > 1) {
+      pause(Math.min(2 * refusals, 20), failure);
+    }
+    return now;
+  }
+
+  private static boolean isPrimary(Layout layout, int part, NodeId host) {
+    return part < layout.parts().size() && layout.part(part).primary().equals(host);
+  }
+
+  /** The layout now. If the primary has ended or lost the part, a backup takes over first. */
+  private Layout locate(int part, NodeId former, FsException failure) {
+    long since = System.nanoTime();
+    try {
+      Layout now = metadata.attributes(inode).layout();
+      while (isPrimary(now, part, former) && !metadata.node(former).alive()) {
+        if (now.part(part).inSync().isEmpty() || System.nanoTime() - since > FAIL_OVER_NANOS) {
+          throw failure;
+        }
+        pause(FAIL_OVER_PAUSE_MILLIS, failure);
+        now = metadata.attributes(inode).layout();
+      }
+      return isPrimary(now, part, former) ? replaceLost(now, part) : now;
+    } catch (FsException e) {
+      throw orInterrupt(e, failure);
+    }
+  }
+
+  private Layout replaceLost(Layout layout, int part) {
+    for (NodeId backup : layout.part(part).inSync()) {
+      try {
+        hosts.replaceLost(inode, backup);
+        Layout now = metadata.attributes(inode).layout();
+        if (!isPrimary(now, part, layout.part(part).primary())) {
+          return now;
+        }
+      } catch (FsException e) {
+        LOG.debug("node {} does not take over part {} of file {}", backup, part, inode, e);
+      }
+    }
+    return layout;
+  }
+
+  /** What to throw if the remedy for a failure has failed too. */
+  static FsException orInterrupt(FsException ofRemedy, FsException failure) {
+    if (ofRemedy.errno() == Errno.EINTR) {
+      return ofRemedy;
+    }
+    if (!ofRemedy.equals(failure)) {
+      failure.addSuppressed(ofRemedy);
+    }
+    return failure;
+  }
+
+  /** Whether a host that was becoming the primary when the operation began should be it now. */
+  boolean hasOutlastedFailOver() {
+    return isLaterThan(FAIL_OVER_NANOS);
+  }
+
+  private boolean isLaterThan(long nanos) {
+    return System.nanoTime() - start > nanos;
+  }
+
+  private void pause(int millis, FsException why) {
+    try {
+      Thread.sleep(millis);
+    } catch (InterruptedException e) {
+      why.addSuppressed(e);
+      throw new FsException(Errno.EINTR, "interrupted while file " + inode + " is awaited", why);
+    }
+  }
+}

@@ -1,0 +1,54 @@
+package io.regionfs.data;
+
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * Regions of a host that dies after a number of steps. A step is an operation on the region of a
+ * part. Its turn is given back at once, so that tests need not wait five seconds.
+ */
+final class DyingWriter {
+  private static final Set<String> NO_STEPS =
+      Set.of("close", "size", "sizeWordSeen", "hasMemory", "writesInPiecesOf", "useLayout");
+
+  private final AtomicInteger left = new AtomicInteger(Integer.MAX_VALUE);
+
+  /** What each step throws after the host's death. */
+  static final class Died extends RuntimeException {}
+
+  /** Returns whether the action has ended before the host has died. */
+  boolean survives(int steps, Runnable action) {
+    left.set(steps);
+    try {
+      action.run();
+      return true;
+    } catch (Died e) {
+      return false;
+    } finally {
+      left.set(Integer.MAX_VALUE);
+    }
+  }
+
+  <T> T wrap(Class<T> type, T real) {
+    return type.cast(
+        Proxy.newProxyInstance(
+            type.getClassLoader(),
+            new Class<?>[] {type},
+            (proxy, method, arguments) -> {
+              boolean isStep = type != Regions.class && !NO_STEPS.contains(method.getName());
+              if (isStep && left.getAndDecrement() <= 0) {
+                throw new Died();
+              }
+              try {
+                Object result = method.invoke(real, arguments);
+                return result instanceof Region region
+                    ? wrap(Region.class, region)
+                    : result instanceof Region.Turn turn ? wrap(Region.Turn.class, turn) : result;
+              } catch (InvocationTargetException e) {
+                throw e.getCause();
+              }
+            }));
+  }
+}
