@@ -11,6 +11,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.LibC;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -18,7 +19,6 @@ import org.slf4j.LoggerFactory;
 final class CreateHandlers {
   private static final Logger LOG = LoggerFactory.getLogger(CreateHandlers.class);
 
-  private static final int O_EXCL = 0200;
   private static final int PERMISSION_BITS = 07777;
   private static final int STICKY = 01000;
   private static final int CREATE_ATTEMPTS = 10;
@@ -105,10 +105,10 @@ final class CreateHandlers {
       return fileSystem.create(
           in.node(), in.name(Create.NAME), mode, flags, in.caller(Create.UMASK));
     } catch (FsException e) {
-      if (e.errno() == Errno.EEXIST && (flags & O_EXCL) == 0) {
+      if (e.errno() == Errno.EEXIST && (flags & LibC.O_EXCL) == 0) {
         throw new FsException(Errno.ESTALE, "made by another host meanwhile", e);
       }
-      if (e.errno() == Errno.ESTALE && (flags & O_EXCL) != 0) {
+      if (e.errno() == Errno.ESTALE && (flags & LibC.O_EXCL) != 0) {
         LOG.warn("A file was made and cannot be opened: EIO", e);
         throw new FsException(Errno.EIO, "made, but cannot be opened", e);
       }

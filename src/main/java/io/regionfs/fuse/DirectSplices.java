@@ -1,8 +1,8 @@
 package io.regionfs.fuse;
 
+import io.regionfs.fuse.cache.KernelInodes;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.Memory;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -43,13 +43,6 @@ final class DirectSplices implements AutoCloseable {
   private static final long PIDFD_OPEN = 434;
   private static final long PIDFD_GETFD = 438;
   private static final int THREADS = 4;
-
-  /** Offsets in struct statx of linux/stat.h. */
-  private static final int INODE = 32;
-
-  private static final int DEVICE = 136;
-  private static final int STATX_BYTES = 256;
-  private static final int STATX_INO = 0x100;
 
   private final ScheduledThreadPoolExecutor executor;
 
@@ -100,7 +93,7 @@ final class DirectSplices implements AutoCloseable {
 
   /** Programs can use the mount from now on. */
   void mountedAt(Path mountPoint) {
-    device = identity(0, mountPoint.toString(), 0).device;
+    device = KernelInodes.deviceOf(mountPoint);
   }
 
   /**
@@ -144,8 +137,8 @@ final class DirectSplices implements AutoCloseable {
       return;
     }
     // Another thread of the process may have closed the descriptor and opened another file.
-    Identity known = identity(file, "", LibC.AT_EMPTY_PATH);
-    if (known.device == device && known.inode == inode) {
+    KernelInodes.Stat known = KernelInodes.known(file);
+    if (known.device() == device && known.inode() == inode) {
       int flags = LibC.INSTANCE.fcntl(file, LibC.F_GETFL, 0);
       LibC.INSTANCE.fcntl(file, LibC.F_SETFL, flags | LibC.O_DIRECT);
     }
@@ -172,23 +165,6 @@ final class DirectSplices implements AutoCloseable {
     } catch (IOException e) {
       LOG.debug("Thread {} has ended", thread, e);
       return thread;
-    }
-  }
-
-  private record Identity(long device, long inode) {}
-
-  /**
-   * Reads device and inode number without a request to the filesystem. Both are 0 if this fails.
-   */
-  private static Identity identity(int fd, String path, int flags) {
-    long answer = Memory.allocate(STATX_BYTES);
-    try {
-      int how = flags | LibC.AT_STATX_DONT_SYNC;
-      return LibC.INSTANCE.statx(fd, path, how, STATX_INO, answer) == 0
-          ? new Identity(Memory.getLong(answer + DEVICE), Memory.getLong(answer + INODE))
-          : new Identity(0, 0);
-    } finally {
-      Memory.free(answer);
     }
   }
 

@@ -37,7 +37,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Handles requests about open files. {@link #close} closes those that are still open. */
 final class FileHandlers implements AutoCloseable {
-  private static final int O_APPEND = 02000;
   private static final int SEEK_DATA = 3;
   private static final int SEEK_HOLE = 4;
 
@@ -254,7 +253,7 @@ final class FileHandlers implements AutoCloseable {
     try {
       boolean killsSetId = (in.int32(Write.WRITE_FLAGS) & Write.KILL_SET_ID) != 0;
       file.kill(killsSetId ? Kill.ALL : Kill.CAPABILITY);
-      boolean append = (in.int32(Write.OPEN_FLAGS) & O_APPEND) != 0;
+      boolean append = (in.int32(Write.OPEN_FLAGS) & LibC.O_APPEND) != 0;
       file.write(offset, in.buffer(), in.inBuffer(Write.DATA), length, append);
       written = true;
       if (wentThroughPages(opened, in.int32(Write.WRITE_FLAGS))) {

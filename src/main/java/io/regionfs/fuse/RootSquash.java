@@ -23,6 +23,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.PermissionRules;
+import io.regionfs.posix.LibC;
 import java.nio.charset.StandardCharsets;
 import java.util.function.IntPredicate;
 
@@ -38,8 +39,6 @@ final class RootSquash {
   private static final int ROOT = 0;
   private static final int WRITE_ONLY = 1;
   private static final int READ_WRITE = 2;
-  private static final int ACCESS_MODE = 3;
-  private static final int O_TRUNC = 01000;
 
   /** The kernel opens a program to execute it. */
   private static final int EXECUTES = 040;
@@ -109,12 +108,12 @@ final class RootSquash {
   /** The rights that an open with these flags needs. */
   static int wantedBy(int openFlags) {
     int access =
-        switch (openFlags & ACCESS_MODE) {
+        switch (openFlags & LibC.O_ACCMODE) {
           case WRITE_ONLY -> WRITE;
           case READ_WRITE -> READ | WRITE;
           default -> (openFlags & EXECUTES) != 0 ? EXECUTE : READ;
         };
-    return (openFlags & O_TRUNC) != 0 ? access | WRITE : access;
+    return (openFlags & LibC.O_TRUNC) != 0 ? access | WRITE : access;
   }
 
   private void rename(Request in, int names, int flags) {

@@ -1,5 +1,6 @@
 package io.regionfs.nio;
 
+import io.regionfs.posix.LibC;
 import java.nio.file.LinkOption;
 import java.nio.file.OpenOption;
 import java.nio.file.StandardOpenOption;
@@ -9,9 +10,6 @@ import java.util.Set;
 
 /** How a channel opens its file. SPARSE needs nothing, because all files are sparse. */
 record OpenMode(Set<StandardOpenOption> options, boolean noFollow) {
-  private static final int O_WRONLY = 1;
-  private static final int O_RDWR = 2;
-  private static final int O_TRUNC = 01000;
 
   /** The rules for combinations are those of the JDK. */
   static OpenMode of(Set<? extends OpenOption> given) {
@@ -86,7 +84,7 @@ record OpenMode(Set<StandardOpenOption> options, boolean noFollow) {
 
   /** Of open(2). */
   int flags() {
-    int access = !writes() ? 0 : reads() ? O_RDWR : O_WRONLY;
-    return truncates() ? access | O_TRUNC : access;
+    int access = !writes() ? 0 : reads() ? LibC.O_RDWR : LibC.O_WRONLY;
+    return truncates() ? access | LibC.O_TRUNC : access;
   }
 }

@@ -16,8 +16,12 @@ public interface LibC {
   Runtime RUNTIME = Runtime.getRuntime(INSTANCE);
 
   int O_RDONLY = 0;
+  int O_WRONLY = 1;
   int O_RDWR = 2;
+  int O_ACCMODE = 3;
   int O_CREAT = 0100;
+  int O_EXCL = 0200;
+  int O_TRUNC = 01000;
   int O_NONBLOCK = 04000;
   int O_APPEND = 02000;
   int O_DIRECT = Architecture.choose(040000, 0200000);

@@ -144,7 +144,7 @@ public final class KernelCacheShard {
     }
   }
 
-  private static long later(long a, long b) {
+  static long later(long a, long b) {
     return a - b > 0 ? a : b;
   }
 

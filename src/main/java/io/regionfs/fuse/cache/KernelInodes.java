@@ -14,7 +14,7 @@ import java.util.List;
  *
  * <p>Source: fuse_encode_fh in fs/fuse/inode.c, open_by_handle_at(2), statx(2).
  */
-final class KernelInodes {
+public final class KernelInodes {
   private static final int O_PATH = 010000000;
   private static final int FILEID_INO64_GEN = 0x81;
   private static final int HANDLE_BYTES = 12;
@@ -39,11 +39,16 @@ final class KernelInodes {
   /**
    * @param device the major number in the low half, the minor one in the high half
    */
-  record Stat(long device, long inode, long size, int mode, int uid, int gid) {}
+  public record Stat(long device, long inode, long size, int mode, int uid, int gid) {}
 
   KernelInodes(Path mountPoint) {
     this.mountPoint = mountPoint;
-    this.device = stat(0, mountPoint.toString(), LibC.AT_STATX_DONT_SYNC).device;
+    this.device = deviceOf(mountPoint);
+  }
+
+  /** The device of a mount as in {@link Stat}, without a request; 0 if this fails. */
+  public static long deviceOf(Path mountPoint) {
+    return stat(0, mountPoint.toString(), LibC.AT_STATX_DONT_SYNC).device;
   }
 
   /**
@@ -100,7 +105,7 @@ final class KernelInodes {
   }
 
   /** The attributes that the kernel has, without a request. All are 0 if this fails. */
-  static Stat known(int file) {
+  public static Stat known(int file) {
     return stat(file, "", LibC.AT_EMPTY_PATH | LibC.AT_STATX_DONT_SYNC);
   }
 

@@ -119,12 +119,8 @@ final class KernelNames {
 
   synchronized void sent(Entry entry, long until, long settledAt) {
     entry.unsent--;
-    entry.until = later(entry.until, until);
-    entry.settledAt = later(entry.settledAt, settledAt);
-  }
-
-  private static long later(long a, long b) {
-    return a - b > 0 ? a : b;
+    entry.until = KernelCacheShard.later(entry.until, until);
+    entry.settledAt = KernelCacheShard.later(entry.settledAt, settledAt);
   }
 
   /**

@@ -34,9 +34,6 @@ import org.slf4j.LoggerFactory;
 public final class PageCache {
   private static final Logger LOG = LoggerFactory.getLogger(PageCache.class);
 
-  private static final int O_ACCMODE = 3;
-  private static final int O_WRONLY = 1;
-  private static final int O_TRUNC = 01000;
   private static final long NO_GENERATION = -1;
   private static final long STREAMED_BYTES = 16 << 20;
 
@@ -94,10 +91,10 @@ public final class PageCache {
     if (!enabled) {
       return null;
     }
-    boolean write = (flags & O_ACCMODE) != 0;
+    boolean write = (flags & LibC.O_ACCMODE) != 0;
     Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, write);
     // Cached writes are split at pages, so appends stay direct.
-    boolean direct = (flags & (LibC.O_DIRECT | LibC.O_APPEND | O_TRUNC | O_WRONLY)) != 0;
+    boolean direct = (flags & (LibC.O_DIRECT | LibC.O_APPEND | LibC.O_TRUNC | LibC.O_WRONLY)) != 0;
     try {
       descriptor.begin(direct || (write && files.wasStreamed(inode)));
     } catch (RuntimeException e) {
