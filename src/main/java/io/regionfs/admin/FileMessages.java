@@ -1,5 +1,8 @@
 package io.regionfs.admin;
 
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.FileType;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -34,9 +37,11 @@ public final class FileMessages {
    * @param bytes the memory that it uses
    * @param links the number of its names
    * @param replicas on how many hosts the bytes of a file should be
-   * @param stripeHosts the hosts that have the stripes of a file, if it is striped
-   * @param copyHosts the hosts that have backups of it
+   * @param stripeHosts the primary of each part of a file, if it has several
+   * @param copyHosts the backups in sync of all its parts
    * @param unsettled whether a file was opened for writing since its size was reported
+   * @param parts of a file with several parts and backups: of each, the primary and the backups in
+   *     sync
    */
   public record Entry(
       int directory,
@@ -51,8 +56,30 @@ public final class FileMessages {
       long replicas,
       List<Long> stripeHosts,
       List<Long> copyHosts,
-      boolean unsettled)
+      boolean unsettled,
+      List<List<Long>> parts)
       implements Json.Tuple {
+
+    /** The hosts of the file's parts, without the offsets at which the parts begin. */
+    public Layout hosts() {
+      if (parts.isEmpty() && stripeHosts.isEmpty()) {
+        return new Layout(0, 0, List.of(part(home, copyHosts)));
+      }
+      return new Layout(
+          0,
+          0,
+          parts.isEmpty()
+              ? stripeHosts.stream().map(host -> part(host, List.of())).toList()
+              : parts.stream()
+                  .map(hosts -> part(hosts.get(0), hosts.subList(1, hosts.size())))
+                  .toList());
+    }
+
+    private ReplicaSet part(long primary, List<Long> backups) {
+      List<NodeId> inSync = backups.stream().map(host -> new NodeId(host.intValue())).toList();
+      return new ReplicaSet(new NodeId((int) primary), inSync, List.of(), (int) replicas);
+    }
+
     /** Whether a host has bytes of the file, also as a backup. */
     public boolean hasBytesAt(long host) {
       return home == host || stripeHosts.contains(host) || copyHosts.contains(host);
@@ -90,7 +117,10 @@ public final class FileMessages {
    * passedThrough}. They are null if it is down or has no memory for the file yet.
    *
    * @param local whether the node that answers is the home
+   * @param allocatedBytes of all parts, without backups
    * @param exporter the process with which the file ends; null: none
+   * @param copies the backups of the first part
+   * @param layout null from a node of a release without layouts
    */
   public record Description(
       long inode,
@@ -106,8 +136,28 @@ public final class FileMessages {
       @Nullable Long pinnedBytes,
       @Nullable Boolean passedThrough,
       long replicas,
-      List<Backup> copies)
+      List<Backup> copies,
+      @Nullable Placement layout)
       implements Json.Sparse {}
+
+  /**
+   * A file's {@link Layout}, and what its hosts have.
+   *
+   * @param health a {@code FileHealth} in lower case
+   */
+  public record Placement(long version, long stripeBytes, String health, List<Part> parts) {}
+
+  /**
+   * @param start the offset at which the part's component begins
+   * @param replicas the primary first
+   */
+  public record Part(long start, List<Replica> replicas) {}
+
+  /**
+   * @param role {@code primary}, {@code in_sync} or {@code syncing}
+   * @param bytes {@code present}, {@code away} or {@code lost}
+   */
+  public record Replica(long id, String name, String role, String bytes) {}
 
   /** The host that has a file's size. */
   public record Home(long id, String name, boolean alive, String dataAddress, String fabric) {}
@@ -116,14 +166,14 @@ public final class FileMessages {
   public record Backup(long id, String name, boolean complete, long copiedBytes) {}
 
   /**
-   * Has a file's home compare a part of it with its backups.
+   * Has each primary of a file compare a piece of it with its backups.
    *
    * @param on the offset at which the comparison goes on
    */
   public record Compare(long inode, long on) {}
 
   /**
-   * How many backups are missing or differ.
+   * How many backups are missing or differ, in the worst part.
    *
    * @param on for the next request; 0: the whole file is compared
    */

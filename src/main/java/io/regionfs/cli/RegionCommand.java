@@ -23,8 +23,8 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Show where a file's bytes are.",
-      "%nIts home, size, memory and generation, and what of it is exposed to other hosts and pinned"
-          + " for that.%n"
+      "%nThe hosts of its parts and copies, its size, memory and generation, and what of it is"
+          + " exposed to other hosts and pinned for that.%n"
     })
 final class RegionCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
@@ -79,6 +79,43 @@ final class RegionCommand implements Callable<Integer> {
         : copy.name() + " (being made: " + copy.copiedBytes() + " of " + size + " bytes)";
   }
 
+  private static void printLayout(FileMessages.Placement layout, PrintWriter out) {
+    if (layout.stripeBytes() > 0) {
+      StatusText.line(out, "stripes", layout.stripeBytes() + " bytes each");
+    }
+    boolean well = layout.health().equals("well");
+    if (layout.parts().size() > 1 || !well) {
+      for (int i = 0; i < layout.parts().size(); i++) {
+        FileMessages.Part part = layout.parts().get(i);
+        String hosts =
+            part.replicas().stream().map(RegionCommand::describe).collect(Collectors.joining(", "));
+        StatusText.line(out, "part " + i, "from byte " + part.start() + " at " + hosts);
+      }
+    }
+    if (!well) {
+      StatusText.line(out, "health", explain(layout.health()));
+    }
+  }
+
+  private static String describe(FileMessages.Replica replica) {
+    String bytes = replica.bytes().equals("present") ? "" : ", " + replica.bytes();
+    return replica.name() + " (" + replica.role().replace('_', ' ') + bytes + ")";
+  }
+
+  private static String explain(String health) {
+    return switch (health) {
+      case "degraded" -> "degraded: it has fewer copies than asked for";
+      case "away" -> "away: it cannot be read until a host is back";
+      case "lost" ->
+          "lost: no host has the bytes of a part; remove it, and restore it from a backup";
+      default -> health;
+    };
+  }
+
+  private static boolean hasHomeLostIt(FileMessages.@Nullable Placement layout) {
+    return layout != null && layout.parts().get(0).replicas().get(0).bytes().equals("lost");
+  }
+
   private void print(FileMessages.Description region, PrintWriter out) {
     FileMessages.Home home = region.home();
     StatusText.line(out, "region", path + " (inode " + region.inode() + ")");
@@ -112,6 +149,10 @@ final class RegionCommand implements Callable<Integer> {
             ? "that of process " + region.exporter() + " at home"
             : "until it is unlinked");
     printCopies(region, out);
+    FileMessages.Placement layout = region.layout();
+    if (layout != null) {
+      printLayout(layout, out);
+    }
     StatusText.line(out, "size", region.size() + " bytes");
     StatusText.line(out, "memory", region.allocatedBytes() + " bytes");
     if (region.generation() == null) {
@@ -119,7 +160,9 @@ final class RegionCommand implements Callable<Integer> {
           out,
           "exposed",
           home.alive()
-              ? "nothing: it has no memory yet"
+              ? (hasHomeLostIt(layout)
+                  ? "nothing: its home has lost the bytes"
+                  : "nothing: it has no memory yet")
               : "not known, as its home is down; size and memory are the last that are known");
       return;
     }

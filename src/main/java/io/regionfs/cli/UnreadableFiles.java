@@ -4,12 +4,15 @@ import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.TreeWalk;
 import io.regionfs.model.FileHealth;
 import io.regionfs.model.FileHealth.Bytes;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -48,35 +51,31 @@ final class UnreadableFiles {
     }
   }
 
-  private static List<Long> hosts(FileMessages.Entry file) {
-    List<Long> hosts = new ArrayList<>();
-    if (file.stripeHosts().isEmpty()) {
-      hosts.add(file.home());
-    }
-    hosts.addAll(file.stripeHosts());
-    hosts.addAll(file.copyHosts());
-    return hosts;
-  }
-
   /** Decides about the files that were considered so far. */
   void finish() {
     Map<Long, Set<Long>> lostAt = new HashMap<>();
-    ask(file -> file.stripeHosts().isEmpty() ? List.of(file.home()) : file.stripeHosts(), lostAt);
+    ask((file, part) -> List.of(part.primary()), lostAt);
     ask(
-        file -> bytes(file, file.home(), lostAt) == Bytes.PRESENT ? List.of() : file.copyHosts(),
+        (file, part) ->
+            bytes(file, part.primary(), lostAt) == Bytes.PRESENT ? List.of() : part.inSync(),
         lostAt);
     waiting.forEach(file -> decide(file, lostAt));
     waiting.clear();
   }
 
   /**
-   * @param hosts the hosts that are asked for a file
+   * @param hosts the hosts that are asked for a part of a file
    */
-  private void ask(Function<FileMessages.Entry, List<Long>> hosts, Map<Long, Set<Long>> lostAt) {
+  private void ask(
+      BiFunction<FileMessages.Entry, ReplicaSet, List<NodeId>> hosts, Map<Long, Set<Long>> lostAt) {
     Map<Long, List<Long>> byHost = new HashMap<>();
     for (TreeWalk.Found file : waiting) {
-      for (long host : hosts.apply(file.entry())) {
-        byHost.computeIfAbsent(host, key -> new ArrayList<>()).add(file.entry().inode());
+      for (ReplicaSet part : file.entry().hosts().parts()) {
+        for (NodeId host : hosts.apply(file.entry(), part)) {
+          byHost
+              .computeIfAbsent((long) host.value(), key -> new ArrayList<>())
+              .add(file.entry().inode());
+        }
       }
     }
     byHost.keySet().removeAll(away.keySet());
@@ -90,7 +89,8 @@ final class UnreadableFiles {
         });
   }
 
-  private Bytes bytes(FileMessages.Entry file, long host, Map<Long, Set<Long>> lostAt) {
+  private Bytes bytes(FileMessages.Entry file, NodeId node, Map<Long, Set<Long>> lostAt) {
+    long host = node.value();
     if (away.containsKey(host)) {
       return Bytes.AWAY;
     }
@@ -99,14 +99,11 @@ final class UnreadableFiles {
 
   private void decide(TreeWalk.Found found, Map<Long, Set<Long>> lostAt) {
     FileMessages.Entry file = found.entry();
-    List<Long> hosts = hosts(file);
-    List<Bytes> bytes = hosts.stream().map(host -> bytes(file, host, lostAt)).toList();
-    FileHealth health = FileHealth.of(bytes, file.replicas(), !file.stripeHosts().isEmpty());
-    if (health == FileHealth.LOST) {
-      each.accept(new Unreadable(found, health, ""));
-    } else if (health == FileHealth.AWAY) {
-      String host = away.getOrDefault(hosts.get(bytes.indexOf(Bytes.AWAY)), "");
-      each.accept(new Unreadable(found, health, host));
+    FileHealth.Verdict verdict = FileHealth.of(file.hosts(), host -> bytes(file, host, lostAt));
+    if (!verdict.health().isReadable()) {
+      each.accept(
+          new Unreadable(
+              found, verdict.health(), away.getOrDefault((long) verdict.host().value(), "")));
     }
   }
 }

@@ -7,8 +7,12 @@ import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Export;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.FileHealth;
+import io.regionfs.model.FileHealth.Bytes;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyReport;
 import io.regionfs.proto.HomeCall;
@@ -20,11 +24,16 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Describes one region, by asking the metadata service and the region's home.
+ * Describes one file, by asking the metadata service and the hosts of its layout.
  *
  * @param fabric the description of this node's fabric
  */
@@ -38,6 +47,8 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
     boolean local = home.id().equals(self);
     Export export = metadata.export(inode);
     RegionReport atHome = home.alive() ? ask(home, request.inode()) : null;
+    Map<NodeId, Bytes> bytes = new HashMap<>();
+    Function<NodeId, Bytes> found = host -> bytes.computeIfAbsent(host, key -> bytesAt(key, inode));
     return new FileMessages.Description(
         request.inode(),
         new FileMessages.Home(
@@ -49,7 +60,7 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
         local,
         local ? "local" : fabric,
         atHome == null ? attributes.size() : atHome.getSize(),
-        atHome == null ? attributes.allocatedBytes() : atHome.getAllocatedBytes(),
+        allocatedBytes(attributes, atHome, found),
         export == null ? "file" : "owner",
         export == null ? null : (long) export.exporter().pid(),
         atHome == null ? null : Long.toHexString(atHome.getGeneration()),
@@ -57,25 +68,110 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
         atHome == null ? null : atHome.getPinnedBytes(),
         atHome == null ? null : atHome.getDirect(),
         attributes.layout().wanted(),
-        atHome == null ? List.of() : atHome.getCopiesList().stream().map(this::backup).toList());
+        backups(attributes, atHome, found),
+        placement(attributes, found));
+  }
+
+  private Bytes bytesAt(NodeId host, InodeId inode) {
+    FileMessages.Missing answer =
+        new MissingFiles(metadata, transport)
+            .ask(new FileMessages.FindMissing(host.value(), List.of(inode.value())));
+    return answer.away() != null
+        ? Bytes.AWAY
+        : answer.missing().isEmpty() ? Bytes.PRESENT : Bytes.LOST;
+  }
+
+  /** The sum over all primaries, or the last sum that is known if one of them cannot say. */
+  private long allocatedBytes(
+      Attributes file, @Nullable RegionReport atHome, Function<NodeId, Bytes> found) {
+    if (atHome == null) {
+      return file.allocatedBytes();
+    }
+    long sum = atHome.getAllocatedBytes();
+    for (NodeId host : file.layout().primaries().stream().skip(1).toList()) {
+      if (found.apply(host) == Bytes.AWAY) {
+        return file.allocatedBytes();
+      }
+      RegionReport report = ask(metadata.node(host), file.inode().value());
+      sum += report == null ? 0 : report.getAllocatedBytes();
+    }
+    return sum;
+  }
+
+  /**
+   * The home knows how far its backups are. Without the home, the layout says which are in sync.
+   */
+  private List<FileMessages.Backup> backups(
+      Attributes file, @Nullable RegionReport atHome, Function<NodeId, Bytes> found) {
+    List<CopyReport> reports =
+        atHome != null
+            ? atHome.getCopiesList()
+            : file.layout().part(0).inSync().stream()
+                .map(
+                    host ->
+                        CopyReport.newBuilder()
+                            .setNode(host.value())
+                            .setComplete(true)
+                            .setCopied(file.size())
+                            .build())
+                .toList();
+    return reports.stream()
+        .filter(copy -> found.apply(new NodeId(copy.getNode())) != Bytes.LOST)
+        .map(this::backup)
+        .toList();
   }
 
   private FileMessages.Backup backup(CopyReport copy) {
-    String name = metadata.node(new NodeId(copy.getNode())).name();
+    String name = name(new NodeId(copy.getNode()));
     return new FileMessages.Backup(copy.getNode(), name, copy.getComplete(), copy.getCopied());
   }
 
+  private FileMessages.Placement placement(Attributes file, Function<NodeId, Bytes> found) {
+    Layout layout = file.layout();
+    List<FileMessages.Part> parts = new ArrayList<>();
+    for (ReplicaSet part : layout.parts()) {
+      List<FileMessages.Replica> replicas = new ArrayList<>();
+      for (NodeId host : part.hosts()) {
+        replicas.add(
+            new FileMessages.Replica(
+                host.value(), name(host), word(part.roleOf(host)), word(found.apply(host))));
+      }
+      parts.add(new FileMessages.Part(part.start(), replicas));
+    }
+    boolean empty = file.size() == 0 && !file.atHome(); // no host is needed to read it
+    FileHealth health = empty ? FileHealth.WELL : FileHealth.of(layout, found).health();
+    return new FileMessages.Placement(layout.version(), layout.stripeBytes(), word(health), parts);
+  }
+
+  private String name(NodeId host) {
+    return metadata.node(host).name();
+  }
+
+  private static String word(Enum<?> constant) {
+    return constant.name().toLowerCase(Locale.ROOT);
+  }
+
+  /** The comparison goes on where the slowest part has stopped. */
   FileMessages.Compared checkCopies(FileMessages.Compare request) {
     long inode = request.inode();
-    Attributes file = metadata.attributes(new InodeId(inode));
-    ClusterNode home = metadata.node(file.home());
-    Reply reply = call(home, HomeCall.newBuilder().setInode(inode).setCheckCopies(request.on()));
-    if (reply.getErrno() != 0) {
-      throw new CommandException(home.name() + " cannot compare it: " + reply.getDetail());
+    long next = 0;
+    int missing = 0;
+    int different = 0;
+    for (ReplicaSet part : metadata.attributes(new InodeId(inode)).layout().parts()) {
+      ClusterNode primary = metadata.node(part.primary());
+      Reply reply =
+          call(primary, HomeCall.newBuilder().setInode(inode).setCheckCopies(request.on()));
+      if (reply.getErrno() != 0) {
+        throw new CommandException(primary.name() + " cannot compare it: " + reply.getDetail());
+      }
+      CopiesChecked checked = reply.getHome().getCopiesChecked();
+      if (checked.getNext() != 0) {
+        next = next == 0 ? checked.getNext() : Math.min(next, checked.getNext());
+      }
+      missing = Math.max(missing, part.wanted() - 1 - checked.getComplete());
+      different = Math.max(different, checked.getDifferent());
     }
-    CopiesChecked checked = reply.getHome().getCopiesChecked();
-    int missing = Math.max(0, file.layout().wanted() - 1 - checked.getComplete());
-    return new FileMessages.Compared(checked.getNext(), missing, checked.getDifferent());
+    return new FileMessages.Compared(next, missing, different);
   }
 
   /** Null if the home does not have the region yet, because nothing was written to it. */

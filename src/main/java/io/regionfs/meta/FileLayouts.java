@@ -63,9 +63,4 @@ public final class FileLayouts {
     }
     return message.build();
   }
-
-  /** The numbers of all nodes that should have bytes of the file, the home first. */
-  public static List<Integer> nodes(FileLayout message) {
-    return Messages.numbers(layout(message).hosts());
-  }
 }

@@ -102,7 +102,7 @@ public final class UserInput {
   /** On how many hosts a file is to be, from 1 to {@link Copies#MOST}. */
   public static int replicas(String text) {
     String number = strip(text);
-    if (!number.matches("0*[1-" + Copies.MOST + "]")) {
+    if (!number.matches("0*[1-" + ReplicaSet.MOST_WANTED + "]")) {
       throw new IllegalArgumentException("replicas '" + text + "' is not 1, 2 or 3");
     }
     return Integer.parseInt(number);

@@ -3,16 +3,18 @@ package io.regionfs.monitor;
 import io.regionfs.meta.FileLayouts;
 import io.regionfs.model.FileHealth;
 import io.regionfs.model.FileHealth.Bytes;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.proto.Activity;
 import io.regionfs.proto.FileGroup;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileLayout;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 
 /**
  * Counts files by their {@link FileHealth}. The metadata service says where the files should be,
@@ -58,48 +60,46 @@ public final class HurtFiles {
         (home, files) -> counts.merge(new Share(FileHealth.DEGRADED, home), files, Math::max));
   }
 
-  /** Splits a group into parts whose files are lost at the same hosts. */
+  /** Splits a group into sets of files that are lost at the same hosts. */
   private void add(FileGroup group) {
-    FileLayout layout = group.getLayout();
-    List<Integer> nodes = FileLayouts.nodes(layout);
+    Layout layout = FileLayouts.layout(group.getLayout());
     for (long done = 0; done < group.getCount(); ) {
       long end = group.getCount();
-      List<Bytes> bytes = new ArrayList<>();
-      for (int node : nodes) {
-        Map<FileLayout, Long> lost = lostAt.get(node);
+      Map<NodeId, Bytes> bytes = new HashMap<>();
+      for (NodeId host : layout.hosts()) {
+        Map<FileLayout, Long> lost = lostAt.get(host.value());
         if (lost == null) {
-          bytes.add(Bytes.AWAY);
-        } else if (done < lost.getOrDefault(layout, 0L)) {
-          bytes.add(Bytes.LOST);
-          end = Math.min(end, lost.getOrDefault(layout, 0L));
+          bytes.put(host, Bytes.AWAY);
+        } else if (done < lost.getOrDefault(group.getLayout(), 0L)) {
+          bytes.put(host, Bytes.LOST);
+          end = Math.min(end, lost.getOrDefault(group.getLayout(), 0L));
         } else {
-          bytes.add(Bytes.PRESENT);
+          bytes.put(host, Bytes.PRESENT);
         }
       }
-      add(layout, nodes, bytes, end - done);
+      add(
+          layout,
+          group.getLayout().getUnreported(),
+          host -> bytes.getOrDefault(host, Bytes.AWAY),
+          end - done);
       done = end;
     }
   }
 
-  private void add(FileLayout layout, List<Integer> nodes, List<Bytes> bytes, long files) {
-    boolean striped = layout.getStripeHostsCount() > 0;
-    FileHealth health = FileHealth.of(bytes, layout.getReplicas(), striped);
-    // A new file gets its copies within milliseconds. If it does not, its home says so.
-    boolean justCreated = layout.getUnreported() && layout.getCopiesCount() == 0;
-    if (health != FileHealth.DEGRADED || !justCreated) {
-      Bytes decisive =
-          switch (health) {
-            case WELL, DEGRADED -> Bytes.PRESENT;
-            case AWAY -> Bytes.AWAY;
-            case LOST -> Bytes.LOST;
-          };
-      counts.merge(new Share(health, nodes.get(bytes.indexOf(decisive))), files, Long::sum);
+  private void add(Layout layout, boolean unreported, Function<NodeId, Bytes> bytes, long files) {
+    FileHealth.Verdict verdict = FileHealth.of(layout, bytes);
+    // A new file gets its backups within milliseconds. If it does not, its primary says so.
+    boolean justCreated = unreported && layout.parts().stream().noneMatch(ReplicaSet::hasBackups);
+    if (verdict.health() != FileHealth.DEGRADED || !justCreated) {
+      counts.merge(new Share(verdict.health(), verdict.host().value()), files, Long::sum);
     }
-    for (int i = 0; i < nodes.size() && health.isReadable(); i++) {
-      List<Bytes> without = new ArrayList<>(bytes);
-      without.set(i, Bytes.AWAY);
-      if (!FileHealth.of(without, layout.getReplicas(), striped).isReadable()) {
-        onlyAt.merge(nodes.get(i), files, Long::sum);
+    if (verdict.health().isReadable()) {
+      for (NodeId gone : layout.hosts()) {
+        Function<NodeId, Bytes> without =
+            host -> host.equals(gone) ? Bytes.AWAY : bytes.apply(host);
+        if (!FileHealth.of(layout, without).health().isReadable()) {
+          onlyAt.merge(gone.value(), files, Long::sum);
+        }
       }
     }
   }

@@ -44,7 +44,21 @@ class ControlCommandTest {
     assertThat(read(FileMessages.Listing.class, listing).entries())
         .containsExactly(
             new FileMessages.Entry(
-                0, "n", 5, 1, 4294967294L, 2, 10, 4096, 1, 3, List.of(2L, 3L), List.of(4L), true));
+                0,
+                "n",
+                5,
+                1,
+                4294967294L,
+                2,
+                10,
+                4096,
+                1,
+                3,
+                List.of(2L, 3L),
+                List.of(4L),
+                true,
+                List.of()));
+    same(FileMessages.Listing.class, listing.replace("true]", "true,[[2,4],[3]]]"));
     same(FileMessages.FindMissing.class, "{'home':2,'inodes':[5]}");
     same(FileMessages.Missing.class, "{'missing':[5]}");
     same(FileMessages.Missing.class, "{'missing':[],'away':'b'}");

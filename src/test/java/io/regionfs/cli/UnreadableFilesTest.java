@@ -44,7 +44,46 @@ class UnreadableFilesTest {
                 copies.length + 1,
                 List.of(),
                 List.of(copies),
-                unsettled)));
+                unsettled,
+                List.of())));
+  }
+
+  /** A file with several parts. Each is given as its primary and its backups. */
+  private void parts(String path, List<List<Long>> parts) {
+    List<Long> primaries = parts.stream().map(part -> part.get(0)).toList();
+    List<Long> backups = parts.stream().flatMap(part -> part.stream().skip(1)).toList();
+    int type = FileType.FILE_TYPE_FILE_VALUE;
+    files.consider(
+        new TreeWalk.Found(
+            path,
+            new FileMessages.Entry(
+                0,
+                path,
+                ++inode,
+                type,
+                0,
+                primaries.get(0),
+                1,
+                0,
+                1,
+                parts.get(0).size(),
+                primaries,
+                backups,
+                false,
+                backups.isEmpty() ? List.of() : parts)));
+  }
+
+  @Test
+  void aFileIsAsHurtAsItsWorstPart() {
+    long other = 4;
+    parts("lost stripe", List.of(List.of(WELL), List.of(DOWN), List.of(EMPTIED)));
+    parts("stripe is away", List.of(List.of(WELL), List.of(DOWN)));
+    parts("each has a copy", List.of(List.of(DOWN, WELL), List.of(EMPTIED, other)));
+    parts("copies of another part", List.of(List.of(WELL, other), List.of(EMPTIED, DOWN)));
+    files.finish();
+    assertThat(found)
+        .containsExactly(
+            "lost stripe: LOST", "stripe is away: AWAY c", "copies of another part: AWAY c");
   }
 
   @Test

@@ -3,8 +3,11 @@ package io.regionfs.monitor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.FileLayouts;
 import io.regionfs.model.FileHealth;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.monitor.activity.ClusterActivity.Host;
 import io.regionfs.proto.Activity;
 import io.regionfs.proto.FileGroup;
@@ -81,6 +84,22 @@ class TroublesTest {
     FileGroups held = FileGroups.newBuilder().addAbsentWithDirectories(2).build();
     assertThat(texts(hosts, new HurtFiles(hosts, held), SERVICE))
         .containsExactly("b: is down: the directories that it was changing cannot be used");
+  }
+
+  @Test
+  void everyPartHasItsOwnBackups() {
+    NodeId a = new NodeId(1);
+    NodeId b = new NodeId(2);
+    Layout grown = Layout.plain(a).withComponent(4096, List.of(b));
+    FileGroup plain = files(2, FileLayouts.message(grown, false));
+    assertThat(of(List.of(up("a"), up("b", plain)), plain))
+        .containsExactly("b: has lost the bytes of 2 files");
+    // Node 3 is down.
+    Layout copied = grown.withPart(1, ReplicaSet.of(new NodeId(3), 4096).withInSync(b));
+    FileGroup group = files(2, FileLayouts.message(copied, false));
+    HurtFiles hurt = hurt(List.of(up("a"), up("b")), group);
+    assertThat(hurt.total(FileHealth.AWAY)).isZero();
+    assertThat(hurt.onlyAt(b)).isEqualTo(2);
   }
 
   @Test
