@@ -1,7 +1,6 @@
 package io.regionfs;
 
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
-import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noFields;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
@@ -72,8 +71,8 @@ class ArchitectureTest {
           Map.entry("delegation", Set.of("metaserver", "meta", "proto", "model")),
           Map.entry("placement", Set.of("meta", "model")),
           Map.entry("data", Set.of("placement", "verbs", "meta", "rpc", "proto", "posix", "model")),
-          Map.entry("store", with(with(BELOW_STORE, "replication"), "dataserver")),
-          Map.entry("replication", with(with(BELOW_STORE, "store"), "dataserver")),
+          Map.entry("store", BELOW_STORE),
+          Map.entry("replication", with(with(BELOW_STORE, "store"), "placement")),
           Map.entry("dataserver", with(with(BELOW_STORE, "store"), "replication")),
           Map.entry("fs", Set.of("placement", "meta", "data", "posix", "model")),
           Map.entry("fuse", Set.of("fs", "data", "posix", "model")),
@@ -158,10 +157,8 @@ class ArchitectureTest {
         .matching("io.regionfs.(**)")
         .should()
         .beFreeOfCycles()
-        .ignoreDependency(
-            resideInAPackage("..store"),
-            resideInAnyPackage("..store.passthrough", "..replication", "..dataserver"))
-        .ignoreDependency(resideInAPackage("..replication"), resideInAPackage("..dataserver"))
+        // Passthrough is a mode of a region, and shares its lock and its memory.
+        .ignoreDependency(resideInAPackage("..store"), resideInAPackage("..store.passthrough"))
         .check(CLASSES);
   }
 

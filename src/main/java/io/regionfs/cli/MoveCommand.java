@@ -21,9 +21,8 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Move the bytes of files to the memory of another host. Their names stay.",
-      "%nPrograms can use the files meanwhile. Those that write wait until the file has moved,"
-          + " unless it has copies. A"
-          + " file that programs of its own host have open stays where it is.%n"
+      "%nPrograms can use the files meanwhile. A file that programs of its own host have open"
+          + " stays where it is.%n"
     })
 final class MoveCommand implements Callable<Integer> {
   private static final String EMPTIEST = "emptiest";

@@ -1,19 +1,15 @@
 package io.regionfs.daemon;
 
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
-import io.regionfs.placement.Placer;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.replication.FileHomes;
-import java.time.Instant;
 import java.util.List;
-import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The homes of files as the metadata service has them.
@@ -32,13 +28,8 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
   }
 
   @Override
-  public void move(InodeId file, Instant ctime, NodeId to) {
-    metadata.move(file, ctime, self(), to);
-  }
-
-  @Override
-  public Attributes touch(InodeId file) {
-    return metadata.setAttributes(file, AttributeChange.of(Kill.NOTHING));
+  public Attributes changeLayout(InodeId file, Layout next, boolean lost) {
+    return metadata.changeLayout(file, next, self(), lost);
   }
 
   @Override
@@ -57,23 +48,12 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
   }
 
   @Override
-  public void setCopies(InodeId file, List<NodeId> copies) {
-    metadata.setCopies(file, self(), copies);
+  public ClusterNode node(NodeId node) {
+    return metadata.node(node);
   }
 
   @Override
-  public Attributes takeHome(InodeId file, NodeId from, boolean lost) {
-    return metadata.takeHome(file, from, self(), lost);
-  }
-
-  @Override
-  public @Nullable NodeId placeForCopy(long bytes, Set<NodeId> except) {
-    return Placer.among(metadata.recentNodes())
-        .except(except)
-        .except(List.of(self()))
-        .emptiest(1, bytes)
-        .stream()
-        .findFirst()
-        .orElse(null);
+  public List<ClusterNode> recentNodes() {
+    return metadata.recentNodes();
   }
 }

@@ -45,7 +45,6 @@ import io.regionfs.monitor.WebPage;
 import io.regionfs.posix.Processes;
 import io.regionfs.proto.Origin;
 import io.regionfs.replication.FileHomes;
-import io.regionfs.replication.RegionMoves;
 import io.regionfs.replication.Replicator;
 import io.regionfs.rpc.darpc.DarpcTransport;
 import io.regionfs.store.LentMemory;
@@ -161,6 +160,7 @@ public final class Node implements ServingProcess {
             ports,
             directory,
             home.lent,
+            home.replicator,
             home.calls,
             home.remote.traffic(),
             fileSystem,
@@ -228,6 +228,7 @@ public final class Node implements ServingProcess {
    */
   private record Home(
       LentMemory lent,
+      Replicator replicator,
       HomeHandler calls,
       RemoteRegions remote,
       Regions regions,
@@ -267,19 +268,24 @@ public final class Node implements ServingProcess {
     AllowanceService quotas = impatient.allowances(joined.node(), metadata);
     lent.limitBy(quotas, options.flags().timeout());
     FileHomes homes = new FileHomesAtService(metadata, joined);
-    RegionMoves moves = lifetimes.add("moves", new RegionMoves(lent, copied, homes));
-    HomeHandler home = lifetimes.add("home calls", new HomeHandler(lent, copied, moves, leases));
-    dispatcher.connectHome(home);
     RemoteRegions copies =
         lifetimes.add(
             "regions of copies",
             new RemoteRegions(
                 metadata, fabric, transport, new RemoteOptions(COPY_TIMEOUT, COPY_TIMEOUT)));
-    lifetimes.add("copies", new Replicator(lent, copies, homes));
-    lent.settleMoves(homes);
+    Replicator replicator = lifetimes.add("copies", new Replicator(lent, copies, homes));
+    HomeHandler home =
+        lifetimes.add("home calls", new HomeHandler(lent, copied, replicator, leases));
+    dispatcher.connectHome(home);
+    replicator.recover();
 
     return new Home(
-        lent, home, remote, new ClusterRegions(joined.node(), lent, remote, metadata), quotas);
+        lent,
+        replicator,
+        home,
+        remote,
+        new ClusterRegions(joined.node(), lent, remote, metadata),
+        quotas);
   }
 
   /** Opens the filesystem, and begins to renew the lease. */
@@ -304,8 +310,8 @@ public final class Node implements ServingProcess {
         .membership()
         .start(
             () -> load(home.lent, fabric),
-            new Duties(home.lent, fileSystem, home.quotas, replacement));
-    home.lent.keeper().inventory().take();
+            new Duties(home.lent, home.replicator, fileSystem, home.quotas, replacement));
+    home.replicator.inventory().take();
     return fileSystem;
   }
 
@@ -508,6 +514,7 @@ public final class Node implements ServingProcess {
   /** Does what the metadata service asks of this node. */
   private record Duties(
       LentMemory lent,
+      Replicator replicator,
       RegionFileSystem fileSystem,
       AllowanceService quotas,
       CompletableFuture<String> replacement)
@@ -519,7 +526,7 @@ public final class Node implements ServingProcess {
 
     @Override
     public void leaseLost() {
-      lent.keeper().inventory().takeSoon();
+      replicator.inventory().takeSoon();
       fileSystem.reopenAll();
     }
 

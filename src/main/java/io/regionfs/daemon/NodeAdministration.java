@@ -62,7 +62,9 @@ record NodeAdministration(
 
     NodeActivity own =
         lifetimes.add(
-            "activity", new NodeActivity(parts.mount(), parts.lent(), parts.traffic(), trouble));
+            "activity",
+            new NodeActivity(
+                parts.mount(), parts.lent(), parts.replicator(), parts.traffic(), trouble));
     dispatcher.connectActivity(own);
     var unused = peers.freshNodes(); // status needs a list also while the service is away
     MetadataReport service = new MetadataReport(transport, replicas, impatient);

@@ -7,6 +7,7 @@ import io.regionfs.data.RemoteTraffic;
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fuse.FuseMount;
+import io.regionfs.replication.Replicator;
 import io.regionfs.store.LentMemory;
 
 /** The parts of a running node that its status, metrics and commands look at. */
@@ -15,6 +16,7 @@ record NodeParts(
     Ports ports,
     LentDirectory directory,
     LentMemory lent,
+    Replicator replicator,
     HomeHandler home,
     RemoteTraffic traffic,
     RegionFileSystem fileSystem,

@@ -91,13 +91,13 @@ final class StatusReport {
    * delegated directories, and only the cluster knows the copies here that have lost their home.
    */
   private long onlyHere(ClusterHealth health) {
-    int own = lent.status().regions() - lent.keeper().copiedRegionCount();
+    int own = lent.status().regions() - parts.replicator().copiedRegionCount();
     HurtFiles files = health.files();
     return Math.max(own, files == null ? 0 : files.onlyAt(membership.node()));
   }
 
   private Map<String, @Nullable Object> copies() {
-    Replicator keeper = lent.keeper();
+    Replicator keeper = parts.replicator();
     PendingResyncs repairs = keeper.repairs();
     Map<String, @Nullable Object> copies = new LinkedHashMap<>();
     copies.put("held", keeper.heldCopyCount());

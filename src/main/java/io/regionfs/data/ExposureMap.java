@@ -78,16 +78,6 @@ final class ExposureMap {
     return true;
   }
 
-  /** The exposed parts of a range, counted from its beginning. */
-  PageRuns runsIn(long from, long to) {
-    PageRuns runs = new PageRuns(entries.length);
-    for (int i = firstEndingAfter(from); i < entries.length && entries[i].offset < to; i++) {
-      Entry part = entries[i].from(from).to(to);
-      runs.add((int) (part.offset - from), (int) (part.end - from));
-    }
-    return runs;
-  }
-
   /** Returns a map with one more entry, which replaces whatever it overlaps. */
   ExposureMap with(Entry added) {
     Entry[] result = new Entry[entries.length + 2];

@@ -62,20 +62,6 @@ public final class MappedBuffer implements TransferBuffer {
   }
 
   /**
-   * Makes a buffer of memory that the caller has mapped, and unmaps after closing the buffer.
-   * ENOMEM if the device cannot register it.
-   */
-  @MustBeClosed
-  @SuppressWarnings("MustBeClosedChecker") // the memory closes with the buffer
-  static MappedBuffer over(Fabric fabric, long address, int bytes) {
-    try {
-      return new MappedBuffer(address, 0, bytes, fabric.register(address, bytes, Access.LOCAL));
-    } catch (IOException e) {
-      throw new FsException(Errno.ENOMEM, String.valueOf(e.getMessage()), e);
-    }
-  }
-
-  /**
    * Returns the buffer as one that can be transferred. {@link Regions#newBuffer} makes such
    * buffers.
    */

@@ -158,14 +158,6 @@ public interface Region extends AutoCloseable {
   long seek(long offset, boolean hole);
 
   /**
-   * The parts of a range that are no holes, counted from its beginning. For many small parts, this
-   * is faster than {@link #seek}. A region that cannot tell returns the whole range.
-   */
-  default PageRuns dataIn(long offset, int length) {
-    return PageRuns.whole(length);
-  }
-
-  /**
    * Returns the region's file, for the kernel to read, write and map it itself. Returns null if the
    * home is another host, or if an earlier result is not closed yet. The caller closes the result.
    */

@@ -61,22 +61,6 @@ public final class RegionCopy {
     return done;
   }
 
-  /**
-   * Copies a range to the same offset, without its holes, however small they are. Nobody may change
-   * the source meanwhile. Returns how much of the range is within the source.
-   *
-   * @param length at most the buffer's capacity
-   */
-  public int copyData(long offset, int length) {
-    int read = read(offset, length);
-    PageRuns data = source.dataIn(offset, read);
-    for (int run = 0; run < data.size(); run++) {
-      int start = data.start(run);
-      target.write(offset + start, buffer, start, data.end(run) - start);
-    }
-    return read;
-  }
-
   private int copyPiece(long from, long to, int length) {
     int read = read(from, length);
     // Not inside the sink: the source may hold its lock while it calls the sink.
@@ -120,7 +104,7 @@ public final class RegionCopy {
   }
 
   /** Where the source has data at or after an offset; {@link Long#MAX_VALUE} if nowhere. */
-  public long nextData(long from) {
+  private long nextData(long from) {
     return next(source, from, false, Long.MAX_VALUE);
   }
 

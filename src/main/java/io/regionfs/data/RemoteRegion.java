@@ -461,12 +461,6 @@ final class RemoteRegion implements Region {
     return untilAnswered(HomeCall.newBuilder().setSeek(seek)).getOffset();
   }
 
-  @Override
-  public PageRuns dataIn(long offset, int length) {
-    long end = offset + length;
-    return untilDone(transfer -> transfer.expose(offset, end, end, false)).runsIn(offset, end);
-  }
-
   private void change(HomeCall.Builder call, long bytes) {
     HomeReply unused = untilAnswered(call, bytes);
   }

@@ -263,17 +263,6 @@ public final class RemoteRegions implements Regions {
     return MappedBuffer.make(fabric, bytes);
   }
 
-  /**
-   * A buffer of memory that the caller has mapped, and that stays mapped until the buffer is
-   * closed.
-   *
-   * @throws FsException ENOMEM if the device cannot register it
-   */
-  @MustBeClosed
-  public TransferBuffer bufferOver(long address, int bytes) {
-    return MappedBuffer.over(fabric, address, bytes);
-  }
-
   @Override
   public void close() {
     homes.close();

@@ -9,11 +9,12 @@ import io.regionfs.model.NodeId;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
-import io.regionfs.replication.RegionMoves;
+import io.regionfs.replication.Replicator;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.store.LentMemory;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.verbs.Access;
 import java.util.EnumMap;
 import java.util.Locale;
 import java.util.Map;
@@ -23,6 +24,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,6 +37,7 @@ import org.slf4j.LoggerFactory;
  *   <li>Copies from other homes have threads of their own, because they wait for these homes, which
  *       may be waiting for this one in the same way.
  *   <li>Recalls of write leases too, because they wait for a write of this host.
+ *   <li>Steps of moves too, so that forwarded writes do not wait for them.
  *   <li>All other calls are answered in a few more threads.
  * </ul>
  *
@@ -46,12 +49,15 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private static final int MOST_WAITING = 4096;
   private static final int ANSWERS_KEPT = 8192;
 
-  private final HomeCalls calls;
+  private final DataCalls calls;
+  private final ReplicationCalls replicationCalls;
+  private final AdminCalls adminCalls;
   private final CallDeduplicator answered = new CallDeduplicator(ANSWERS_KEPT);
   private final Map<HomeCall.CallCase, LongAdder> counts = new EnumMap<>(HomeCall.CallCase.class);
   private final ThreadPoolExecutor executor = threads("home-call");
   private final ThreadPoolExecutor copier = threads("home-copy");
   private final ThreadPoolExecutor recalls = threads("lease-recall");
+  private final ThreadPoolExecutor moves = threads("hand-over");
 
   /**
    * The caller closes {@code memory} and {@code others}.
@@ -60,26 +66,28 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
    *     a while
    */
   public HomeHandler(LentMemory memory, Regions others) {
-    this(memory, others, null);
+    this(memory, others, null, null);
   }
 
   /**
-   * @param moves null: regions stay where they are
-   */
-  public HomeHandler(LentMemory memory, Regions others, @Nullable RegionMoves moves) {
-    this(memory, others, moves, null);
-  }
-
-  /**
-   * @param moves null: regions stay where they are
+   * @param replicator null: regions have no backups, and stay where they are
    * @param leases that other homes have given this host; null: it takes none
    */
   public HomeHandler(
       LentMemory memory,
       Regions others,
-      @Nullable RegionMoves moves,
+      @Nullable Replicator replicator,
       @Nullable WriteLeases leases) {
-    calls = new HomeCalls(memory, others, moves, leases);
+    Supplier<Replicator> replication =
+        () -> {
+          if (replicator == null) {
+            throw new FsException(Errno.EOPNOTSUPP, "this host cannot make copies or move files");
+          }
+          return replicator;
+        };
+    calls = new DataCalls(memory, others, leases);
+    replicationCalls = new ReplicationCalls(memory, replication);
+    adminCalls = new AdminCalls(memory, replication);
     for (HomeCall.CallCase kind : HomeCall.CallCase.values()) {
       counts.put(kind, new LongAdder());
     }
@@ -136,8 +144,8 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     return switch (call.getCallCase()) {
       case RECALL_WRITE_LEASE -> recalls;
       case COPY_FROM_HOME, KEEP_COPIES, CHECK_COPIES, REPLACE_LOST -> copier;
-      default ->
-          RegionMoves.waits(call.getHandOver()) || mayWaitForCopies(call) ? copier : executor;
+      case HAND_OVER -> moves;
+      default -> mayWaitForCopies(call) ? copier : executor;
     };
   }
 
@@ -164,7 +172,16 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private Reply answer(Request request, RpcResponder responder) {
     HomeCall call = request.getHome();
     try {
-      return calls.answer(call, new NodeId(request.getNode()), CallerAccess.of(request, responder));
+      Access access = CallerAccess.of(request, responder);
+      if (access != Access.REMOTE_WRITE && !isReading(call)) {
+        throw new FsException(Errno.EROFS, "the calling host is a read-only host");
+      }
+      if (AdminCalls.answers(call)) {
+        return adminCalls.answer(call);
+      }
+      return ReplicationCalls.answers(call)
+          ? replicationCalls.answer(call)
+          : calls.answer(call, new NodeId(request.getNode()), access);
     } catch (FsException e) {
       LOG.debug("{} of region {} refused: {}", call.getCallCase(), call.getInode(), e.getMessage());
       return HomeReplies.failure(e);
@@ -175,16 +192,27 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     }
   }
 
+  /** Whether a host that may not change anything may make this call. */
+  private static boolean isReading(HomeCall call) {
+    return switch (call.getCallCase()) {
+      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, FIND_MISSING -> true;
+      case EXPOSE -> !call.getExpose().getWrite();
+      default -> false;
+    };
+  }
+
   /** Answers the calls that have been accepted, then ends the threads. */
   @Override
   public void close() {
     executor.shutdown();
     copier.shutdown();
     recalls.shutdown();
+    moves.shutdown();
     boolean interrupted = false;
     try {
       if (!executor.awaitTermination(30, TimeUnit.SECONDS)
           || !copier.awaitTermination(10, TimeUnit.SECONDS)
+          || !moves.awaitTermination(10, TimeUnit.SECONDS)
           || !recalls.awaitTermination(10, TimeUnit.SECONDS)) {
         LOG.warn("calls are still being answered");
       }

@@ -20,7 +20,6 @@ import io.regionfs.proto.Ping;
 import io.regionfs.proto.RegionReport;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SizeSwap;
-import io.regionfs.proto.Staged;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.proto.WriteLease;
 import io.regionfs.proto.WriteLeaseEnd;
@@ -37,8 +36,8 @@ import java.util.List;
 
 /** The answers of a home as messages. */
 @CheckReturnValue
-public final class HomeReplies {
-  public static final Reply DONE = Reply.getDefaultInstance();
+final class HomeReplies {
+  static final Reply DONE = Reply.getDefaultInstance();
 
   static final Reply UNWRITTEN =
       reply(HomeReply.newBuilder().setUnwritten(Ping.getDefaultInstance()));
@@ -73,7 +72,7 @@ public final class HomeReplies {
     return reply(HomeReply.newBuilder().setAttached(attached));
   }
 
-  static Reply exposed(LentRegion region, LentRegion.Exposed exposed) {
+  static Reply exposed(LentRegion region, LentRegion.Exposed exposed, boolean mayWrite) {
     Exposures.Builder exposures =
         Exposures.newBuilder().setCoveredTo(exposed.coveredTo()).setRegion(region.id());
     for (Exposure exposure : exposed.exposures()) {
@@ -83,7 +82,7 @@ public final class HomeReplies {
           .setLength(exposure.length())
           .setAddress(exposure.remoteAddress())
           .setKey(exposure.remoteKey())
-          .setWritable(exposure.writable());
+          .setWritable(mayWrite && exposure.writable());
     }
     return reply(HomeReply.newBuilder().setExposures(exposures));
   }
@@ -95,17 +94,13 @@ public final class HomeReplies {
             .setExposures(Exposures.newBuilder().setWrittenByHome(true).setRegion(region.id())));
   }
 
-  public static Reply stat(LentRegion region, InodeId inode) {
+  static Reply stat(LentRegion region, InodeId inode) {
     boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
     return reply(
         HomeReply.newBuilder().setDirect(direct).setStat(Messages.settle(inode, region.stat())));
   }
 
-  public static Reply stat(RegionStat stat, InodeId inode) {
-    return reply(HomeReply.newBuilder().setStat(Messages.settle(inode, stat)));
-  }
-
-  public static Reply takingOver(TakeOverProgress progress) {
+  static Reply takingOver(TakeOverProgress progress) {
     return reply(HomeReply.newBuilder().setTakeOver(progress));
   }
 
@@ -188,14 +183,7 @@ public final class HomeReplies {
   }
 
   static Reply staged(Staging.Stage stage) {
-    return reply(HomeReply.newBuilder().setStaged(placeOf(stage)));
-  }
-
-  static Staged.Builder placeOf(Staging.Stage stage) {
-    return Staged.newBuilder()
-        .setToken(stage.token())
-        .setAddress(stage.memory().remoteAddress())
-        .setKey(stage.memory().remoteKey());
+    return reply(HomeReply.newBuilder().setStaged(stage.place()));
   }
 
   static Reply report(LentRegion region, long generation) {
@@ -208,7 +196,7 @@ public final class HomeReplies {
             .setPinnedBytes(region.pinnedBytes())
             .setDirect(region.slot().isDirect())
             .setGeneration(generation);
-    PrimaryReplica copied = region.changes().copies();
+    PrimaryReplica copied = PrimaryReplica.of(region);
     if (copied != null) {
       for (Backup copy : copied.copies()) {
         report

@@ -12,6 +12,7 @@ import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.Delegated;
+import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.FileCountsQuery;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileLock;
@@ -21,8 +22,10 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.QuotasChecked;
+import io.regionfs.proto.Removal;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.proto.ServiceReport;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
@@ -484,33 +487,6 @@ public final class MetadataClient implements Metadata {
   @Override
   public Attributes changeLayout(InodeId file, Layout next, NodeId by, boolean lost) {
     return attributes(commands.send(Operations.changeLayout(file, next, by, lost), file));
-  }
-
-  /**
-   * Gives a file another home, which has all of its bytes.
-   *
-   * @param ctime of the file as the service has it. ESTALE if it is another
-   */
-  public void move(InodeId file, Instant ctime, NodeId from, NodeId to) {
-    commands.send(Operations.move(file, ctime, from, to), file);
-  }
-
-  /**
-   * Says which other nodes have all bytes of a file.
-   *
-   * @param home the node that asks; ESTALE if it is not the file's home
-   */
-  public void setCopies(InodeId file, NodeId home, List<NodeId> copies) {
-    commands.send(Operations.setCopies(file, home, copies), file);
-  }
-
-  /**
-   * Makes a node the home of a file of which it has a copy, because the present home has ended, or
-   * has lost the file's bytes. ESTALE if the copy does not count, EBUSY if the home is alive and
-   * has them.
-   */
-  public Attributes takeHome(InodeId file, NodeId from, NodeId to, boolean lost) {
-    return attributes(commands.send(Operations.takeHome(file, from, to, lost), file));
   }
 
   /** As {@link FileCountsQuery}. */

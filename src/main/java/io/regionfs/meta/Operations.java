@@ -16,16 +16,13 @@ import io.regionfs.proto.Create;
 import io.regionfs.proto.Dropped;
 import io.regionfs.proto.ExportFile;
 import io.regionfs.proto.Link;
-import io.regionfs.proto.MoveFile;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Remove;
 import io.regionfs.proto.RemoveXattr;
 import io.regionfs.proto.Rename;
 import io.regionfs.proto.RequestAllowance;
-import io.regionfs.proto.SetCopies;
 import io.regionfs.proto.SetXattr;
-import io.regionfs.proto.TakeHome;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -210,35 +207,5 @@ final class Operations {
                 .setLayout(Messages.layout(next))
                 .setNode(by.value())
                 .setLost(lost));
-  }
-
-  static Operation.Builder setCopies(InodeId file, NodeId home, List<NodeId> copies) {
-    return Operation.newBuilder()
-        .setSetCopies(
-            SetCopies.newBuilder()
-                .setInode(file.value())
-                .setHome(home.value())
-                .addAllCopies(copies.stream().map(NodeId::value).toList()));
-  }
-
-  static Operation.Builder takeHome(InodeId file, NodeId from, NodeId to, boolean lost) {
-    return Operation.newBuilder()
-        .setTakeHome(
-            TakeHome.newBuilder()
-                .setInode(file.value())
-                .setFrom(from.value())
-                .setTo(to.value())
-                .setLost(lost)
-                .setAdoptsCopies(true));
-  }
-
-  static Operation.Builder move(InodeId file, Instant ctime, NodeId from, NodeId to) {
-    return Operation.newBuilder()
-        .setMoveFile(
-            MoveFile.newBuilder()
-                .setInode(file.value())
-                .setFrom(from.value())
-                .setTo(to.value())
-                .setCtime(Messages.time(ctime)));
   }
 }

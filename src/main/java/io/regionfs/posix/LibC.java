@@ -195,8 +195,6 @@ public interface LibC {
 
   long sendmsg(int fd, long message, int flags);
 
-  int setpriority(int which, int who, int priority);
-
   int epoll_create1(int flags);
 
   int epoll_ctl(int epoll, int operation, int fd, long event);

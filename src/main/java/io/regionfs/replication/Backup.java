@@ -1,7 +1,9 @@
 package io.regionfs.replication;
 
 import io.regionfs.data.Region;
+import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A copy of a region at another host, as the region's home knows it. Changes while the home holds
@@ -14,15 +16,27 @@ public final class Backup {
   private final NodeId host;
   private final long number;
   private final Region region;
+  private final long stripeBytes;
   private volatile boolean counts;
   private volatile boolean filled;
   private volatile long copied;
   private volatile boolean doubted;
 
+  /** The size when copying began. Later changes have reached the backup by themselves. */
+  private long goal;
+
+  /** How far the backup has got memory ahead of the copied bytes. */
+  private long allocatedTo;
+
+  private volatile @Nullable FsException failure;
+
   /**
    * @param number tells the copy from others of the same region at the same host
+   * @param stripeBytes as in the layout. No memory is asked for ahead in the stripes of other parts
    */
-  Backup(NodeId host, long number, Region region) {
+  Backup(NodeId host, long number, Region region, long stripeBytes) {
+    this.stripeBytes = stripeBytes;
+    region.writesInPiecesOf(stripeBytes);
     this.host = host;
     this.number = number;
     this.region = region;
@@ -73,6 +87,32 @@ public final class Backup {
     copied = bytes;
   }
 
+  long goal() {
+    return goal;
+  }
+
+  void beginCopying(long size) {
+    goal = size;
+    allocatedTo = 0;
+  }
+
+  long allocatedTo() {
+    return allocatedTo;
+  }
+
+  void allocatedTo(long offset) {
+    allocatedTo = offset;
+  }
+
+  /** Why the backup was given up; null if no change of it has failed. */
+  @Nullable FsException failure() {
+    return failure;
+  }
+
+  void failed(FsException why) {
+    failure = why;
+  }
+
   /** The copy has everything. */
   void complete(long bytes) {
     copied = bytes;
@@ -94,7 +134,7 @@ public final class Backup {
 
   /** The same copy, with the number that it has now. */
   Backup as(long now, Region reached) {
-    Backup other = new Backup(host, now, reached);
+    Backup other = new Backup(host, now, reached, stripeBytes);
     other.counts = counts;
     return other;
   }

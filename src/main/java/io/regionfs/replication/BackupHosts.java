@@ -6,8 +6,10 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.CopyAdopted;
+import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -47,13 +49,30 @@ final class BackupHosts implements AutoCloseable {
     return homes;
   }
 
+  LayoutSteps steps() {
+    return new LayoutSteps(homes);
+  }
+
+  HomeReply handOver(InodeId inode, NodeId primary, HandOver step, Duration deadline) {
+    return others.handOver(inode, primary, step, deadline);
+  }
+
+  /** Runs short work in the background, unless this host is leaving. */
+  void later(Runnable work) {
+    try {
+      drops.execute(() -> Replicator.logged(work));
+    } catch (RejectedExecutionException e) {
+      // The other hosts find out by themselves.
+    }
+  }
+
   /** Begins an empty copy at another host. */
   @SuppressWarnings("MustBeClosedChecker") // closed when the copy is given up
-  Backup make(InodeId inode, NodeId host) {
+  Backup make(InodeId inode, NodeId host, long stripeBytes) {
     long number = newNumber();
     others.makeCopy(inode, host, number, homes.self());
     used.add(host);
-    return new Backup(host, number, others.openCopy(inode, host, number));
+    return new Backup(host, number, others.openCopy(inode, host, number), stripeBytes);
   }
 
   /** A copy of a former home, and what its host says about it. */
@@ -61,11 +80,11 @@ final class BackupHosts implements AutoCloseable {
 
   /** Takes over the copy of a former home. Nobody but this home can change it then. */
   @SuppressWarnings("MustBeClosedChecker") // closed when the copy is given up
-  Adopted adopt(InodeId inode, NodeId host, long size) {
+  Adopted adopt(InodeId inode, NodeId host, long size, long stripeBytes) {
     long number = newNumber();
     AdoptCopy ask = AdoptCopy.newBuilder().setHome(homes.self().value()).setSize(size).build();
     CopyAdopted state = others.adoptCopy(inode, host, number, ask);
-    Backup copy = new Backup(host, number, others.openCopy(inode, host, number));
+    Backup copy = new Backup(host, number, others.openCopy(inode, host, number), stripeBytes);
     copy.inherit();
     used.add(host);
     return new Adopted(copy, state);
@@ -111,11 +130,7 @@ final class BackupHosts implements AutoCloseable {
 
   /** Best effort. */
   void dropLater(InodeId inode, NodeId host, long number) {
-    try {
-      drops.execute(() -> others.dropCopy(inode, host, number));
-    } catch (RejectedExecutionException e) {
-      // This host is leaving: the other one finds out by itself.
-    }
+    later(() -> others.dropCopy(inode, host, number));
   }
 
   void incomplete(InodeId inode) {

@@ -8,9 +8,12 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.RegionStat;
 import io.regionfs.proto.HomeReply;
-import io.regionfs.replication.BackupReplicas.Held;
+import io.regionfs.store.BackupReplicas;
+import io.regionfs.store.BackupReplicas.Held;
 import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentRegion;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -20,9 +23,10 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * Makes this host the home of regions of which it has copies: when their home has ended, has lost
  * its memory, or hands them over. Drops copies that nobody needs.
  */
-public final class Failover {
+final class Failover {
   private static final Logger LOG = LoggerFactory.getLogger(Failover.class);
 
   /**
@@ -44,6 +48,8 @@ public final class Failover {
   private final BackupReplicas held;
   private final BackupHosts hosts;
   private final FileHomes homes;
+  private final LayoutSteps steps;
+  private final Replicator replicator;
 
   private final RepairWorkers fanOut;
 
@@ -61,7 +67,9 @@ public final class Failover {
 
   private final AtomicBoolean urgent = new AtomicBoolean();
 
-  Failover(LentMemory memory, BackupHosts hosts, RepairWorkers fanOut) {
+  Failover(LentMemory memory, Replicator replicator, BackupHosts hosts, RepairWorkers fanOut) {
+    this.replicator = replicator;
+    this.steps = hosts.steps();
     this.fanOut = fanOut;
     this.memory = memory;
     this.held = memory.heldCopies();
@@ -97,13 +105,13 @@ public final class Failover {
    * Another host takes this one for the home of a region of which it has a copy. That is right if a
    * request of a former process has reached the service late.
    */
-  public void expect(InodeId inode) {
+  void expect(InodeId inode) {
     expected.add(inode);
   }
 
   private void checkExpected(InodeId inode) {
     Held copy = held.all().get(inode);
-    if (copy != null && homes.attributes(inode).home().equals(homes.self())) {
+    if (copy != null && steps.isPrimaryIn(homes.attributes(inode).layout())) {
       boolean unused = held.replacesHome(inode, copy);
     }
   }
@@ -140,7 +148,7 @@ public final class Failover {
   }
 
   /** As {@link io.regionfs.data.Regions#replaceLost}. */
-  public void replaceLost(InodeId inode) {
+  void replaceLost(InodeId inode) {
     Held copy = held.all().get(inode);
     if (copy != null && !copy.home().equals(NodeId.NONE)) {
       ask(copy.home(), List.of(inode), Map.of(inode, copy));
@@ -172,28 +180,38 @@ public final class Failover {
   private void dropUnlisted(InodeId inode, Held copy) {
     synchronized (lockOf(inode)) {
       if (copy.equals(held.all().get(inode)) && !held.isReplacingHome(inode)) {
-        findHome(inode, copy, homes::attributes, false);
+        findHome(inode, copy, homes::attributes, null);
       }
     }
   }
 
   /**
-   * Becomes the home of a region that its home hands over.
+   * Becomes the primary of a part that its primary hands over.
    *
-   * @param swap asks the home, and returns whether it has agreed. If not, the service decides
-   * @return whether this host is the home now
+   * @param promote asks the primary, and returns its final size and times. If that fails, the
+   *     service decides
+   * @throws FsException if this host is not the primary
    */
-  boolean takeOver(InodeId inode, BooleanSupplier swap) {
+  void takeOver(InodeId inode, Supplier<RegionStat> promote) {
     Held copy;
     synchronized (lockOf(inode)) {
       copy = held.all().get(inode);
       if (copy == null || !held.replacesHome(inode, copy) || !moving.add(inode)) {
-        return false;
+        throw new FsException(Errno.ESTALE, "the new home has lost its copy: try again");
       }
     }
     try {
-      boolean agreed = swap.getAsBoolean();
-      return findHome(inode, copy, agreed ? homes::attributes : homes::touch, agreed);
+      RegionStat stat = null;
+      FsException failure =
+          new FsException(Errno.ESTALE, "the file has changed meanwhile: try again");
+      try {
+        stat = promote.get();
+      } catch (FsException e) {
+        failure = e;
+      }
+      if (!findHome(inode, copy, stat == null ? steps::fence : homes::attributes, stat)) {
+        throw failure;
+      }
     } finally {
       moving.remove(inode);
     }
@@ -203,10 +221,13 @@ public final class Failover {
    * Finds out what has become of the region, and returns whether this host is its home.
    *
    * @param ask the metadata service for the file's attributes
-   * @param equal as in {@link InheritedBackups#add}
+   * @param handedOver as in {@link #promote}
    */
   private boolean findHome(
-      InodeId inode, Held copy, Function<InodeId, Attributes> ask, boolean equal) {
+      InodeId inode,
+      Held copy,
+      Function<InodeId, Attributes> ask,
+      @Nullable RegionStat handedOver) {
     Attributes file;
     try {
       file = ask.apply(inode);
@@ -216,15 +237,36 @@ public final class Failover {
       }
       throw e;
     }
-    if (file.home().equals(homes.self())) {
-      return held.replacesHome(inode, copy) && memory.replaceHome(file, equal);
-    }
-    if (file.copies().hosts().contains(homes.self())) {
-      held.belongsTo(inode, copy, file.home());
-    } else {
-      held.drop(inode, copy);
+    switch (file.layout().roleOf(homes.self())) {
+      case PRIMARY -> {
+        return promote(file, copy, handedOver);
+      }
+      case IN_SYNC -> held.belongsTo(inode, copy, steps.ownPart(file.layout()).primary());
+      case SYNCING, NONE -> held.drop(inode, copy);
     }
     return false;
+  }
+
+  /**
+   * Serves a part of which the layout names this host as the primary. Its times stay as they were.
+   *
+   * @param handedOver the size and times with which the former primary has stopped between two
+   *     changes; null: it may have ended in the middle of one
+   * @return false if the backup is not what it was
+   */
+  private boolean promote(Attributes file, Held copy, @Nullable RegionStat handedOver) {
+    LentRegion region = memory.promote(file.inode(), copy);
+    if (region == null) {
+      return false;
+    }
+    if (handedOver != null) {
+      region.slot().setTimes(handedOver);
+    } else if (!file.atHome()) { // nobody writes, so the service has the final times
+      region.slot().setTimes(new RegionStat(0, 0, file.mtime(), file.ctime()));
+    }
+    region.lentSlot().noEarlierThan(file.ctime());
+    replicator.serve(region, file, handedOver != null);
+    return true;
   }
 
   /**
@@ -238,9 +280,9 @@ public final class Failover {
         return;
       }
       if (held.isReplacingHome(inode)) {
-        findHome(inode, copy, homes::touch, false); // an answer was lost
+        findHome(inode, copy, steps::fence, null); // an answer was lost
       } else if (copy.home().equals(NodeId.NONE)) {
-        findHome(inode, copy, homes::attributes, false);
+        findHome(inode, copy, homes::attributes, null);
       } else if (held.replacesHome(inode, copy)) {
         replace(inode, copy, lost);
       }
@@ -250,17 +292,17 @@ public final class Failover {
   private void replace(InodeId inode, Held copy, boolean lost) {
     Attributes file;
     try {
-      file = homes.takeHome(inode, copy.home(), lost);
+      file = steps.failOver(inode, copy.home(), lost);
     } catch (FsException e) {
       switch (e.errno()) {
         // This host is the home if the answer to an earlier request was lost.
-        case ESTALE, ENOENT -> findHome(inode, copy, homes::touch, false);
+        case ESTALE, ENOENT -> findHome(inode, copy, steps::fence, null);
         case EBUSY, ENXIO -> held.replacesNoHome(inode);
         default -> LOG.debug("whose region {} is will be known soon", inode);
       }
       throw e;
     }
     LOG.info("this host has replaced node {} as the home of region {}", copy.home(), inode);
-    memory.replaceHome(file, false);
+    promote(file, copy, null);
   }
 }

@@ -3,6 +3,7 @@ package io.regionfs.replication;
 import io.regionfs.data.Slot;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.store.KnownAppends;
 import io.regionfs.store.LentRegion;
@@ -24,24 +25,26 @@ final class InheritedBackups {
 
   private final InodeId inode;
   private final LentRegion region;
-  private final PrimaryReplica copied;
+  private final PrimaryReplica primary;
   private final BackupHosts hosts;
   private final Queue<NodeId> waiting = new ConcurrentLinkedQueue<>();
   private volatile boolean equal;
+  private volatile long stripeBytes;
 
-  InheritedBackups(InodeId inode, LentRegion region, PrimaryReplica copied, BackupHosts hosts) {
+  InheritedBackups(InodeId inode, LentRegion region, PrimaryReplica primary, BackupHosts hosts) {
     this.inode = inode;
     this.region = region;
-    this.copied = copied;
+    this.primary = primary;
     this.hosts = hosts;
   }
 
   /**
    * @param areEqual whether the former home is known to have stopped between two changes
    */
-  void add(List<NodeId> copies, boolean areEqual) {
+  void add(Layout layout, boolean areEqual) {
     equal = areEqual;
-    waiting.addAll(copies);
+    stripeBytes = layout.stripeBytes();
+    waiting.addAll(hosts.steps().ownPart(layout).inSync());
   }
 
   boolean areAdopted() {
@@ -68,7 +71,7 @@ final class InheritedBackups {
 
   private void adopt(NodeId host) {
     long size = region.slot().size();
-    BackupHosts.Adopted adopted = hosts.adopt(inode, host, size);
+    BackupHosts.Adopted adopted = hosts.adopt(inode, host, size, stripeBytes);
     Backup copy = adopted.copy();
     KnownAppends appends = region.changes().appends();
     adopted.state().getAppendsList().forEach(one -> appends.add(one.getId(), one.getOffset()));
@@ -80,9 +83,9 @@ final class InheritedBackups {
       usable = equal || catchUp(copy, adopted.state().getSize());
     } finally {
       if (usable) {
-        copied.copies().add(copy);
+        primary.copies().add(copy);
       } else {
-        copied.giveUp(List.of(copy));
+        primary.giveUp(List.of(copy));
       }
     }
   }
@@ -94,8 +97,8 @@ final class InheritedBackups {
       return false;
     }
     long range = region.slot().writtenRange();
-    copied.maker().send(copy.region(), itsSize, size);
-    copied.maker().send(copy.region(), Slot.writtenFrom(range), Slot.writtenTo(range));
+    primary.resync().send(copy.region(), itsSize, size);
+    primary.resync().send(copy.region(), Slot.writtenFrom(range), Slot.writtenTo(range));
     return true;
   }
 }

@@ -3,9 +3,12 @@ package io.regionfs.replication;
 import static io.regionfs.replication.Replicator.logged;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.FileLayouts;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.FileGroup;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileLayout;
@@ -42,9 +45,9 @@ public final class Inventory implements AutoCloseable {
   private static final int IDLE_FACTOR = 10;
 
   private final LentMemory memory;
-  private final Replicator keeper;
+  private final Replicator replicator;
   private final BackupHosts hosts;
-  private final int self;
+  private final NodeId self;
   private final ScheduledExecutorService thread =
       Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("inventory"));
 
@@ -54,14 +57,14 @@ public final class Inventory implements AutoCloseable {
   @GuardedBy("this")
   private @Nullable Future<?> next;
 
-  Inventory(LentMemory memory, Replicator keeper, BackupHosts hosts) {
+  Inventory(LentMemory memory, Replicator replicator, BackupHosts hosts) {
     this.memory = memory;
-    this.keeper = keeper;
+    this.replicator = replicator;
     this.hosts = hosts;
-    this.self = hosts.homes().self().value();
+    this.self = hosts.homes().self();
   }
 
-  /** Takes the first inventory. To be called once, after {@link LentMemory#settleMoves}. */
+  /** Takes the first inventory. To be called once, after {@link Replicator#recover}. */
   public void take() {
     take(FIRST_PAUSE_MILLIS);
     if (!lost.isEmpty()) {
@@ -120,35 +123,39 @@ public final class Inventory implements AutoCloseable {
     return found;
   }
 
-  private void compare(InodeId inode, FileLayout layout, Map<InodeId, FileLayout> found) {
+  private void compare(InodeId inode, FileLayout listed, Map<InodeId, FileLayout> found) {
+    Layout layout = FileLayouts.layout(listed);
+    ReplicaSet.Role role = layout.roleOf(self);
+    if (role != ReplicaSet.Role.PRIMARY && role != ReplicaSet.Role.IN_SYNC) {
+      return; // a backup that is being filled has promised nothing
+    }
     if (memory.hasBytesOf(inode)) {
-      if (layout.getHome() == self && keeper.wanted(inode) != Math.max(1, layout.getReplicas())) {
-        logged(() -> keeper.learnWanted(inode));
+      if (role == ReplicaSet.Role.PRIMARY && replicator.wanted(inode) != layout.wanted()) {
+        logged(() -> replicator.learnWanted(inode));
       }
-    } else if (!(layout.getUnreported()
-        && layout.getCopiesCount() == 0
+    } else if (!(listed.getUnreported()
+        && hosts.steps().ownPart(layout).inSync().isEmpty()
         && memory.directory().covers(inode))) { // else it is just being created, or never was
-      found.put(inode, layout);
+      found.put(inode, listed);
     }
   }
 
-  /** Tells homes of their lost copies, and hosts with copies of their lost home. */
+  /** Tells primaries of their lost backups, and backups of their lost primary. */
   private void report() {
-    Map<Integer, List<InodeId>> byHost = new HashMap<>();
+    Map<NodeId, List<InodeId>> byHost = new HashMap<>();
     lost.forEach(
-        (inode, layout) -> {
-          boolean home = layout.getHome() == self;
-          for (int host : home ? layout.getCopiesList() : List.of(layout.getHome())) {
-            if (layout.getCopiesCount() > 0) {
-              byHost.computeIfAbsent(host, key -> new ArrayList<>()).add(inode);
-            }
+        (inode, listed) -> {
+          ReplicaSet part = hosts.steps().ownPart(FileLayouts.layout(listed));
+          for (NodeId host :
+              part.primary().equals(self) ? part.inSync() : List.of(part.primary())) {
+            byHost.computeIfAbsent(host, key -> new ArrayList<>()).add(inode);
           }
         });
-    byHost.forEach((host, inodes) -> logged(() -> hosts.reportLost(inodes, new NodeId(host))));
+    byHost.forEach((host, inodes) -> logged(() -> hosts.reportLost(inodes, host)));
   }
 
   /** The file was removed. */
-  public void forget(InodeId inode) {
+  void forget(InodeId inode) {
     lost.remove(inode);
   }
 

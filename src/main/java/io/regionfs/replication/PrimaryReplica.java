@@ -7,7 +7,10 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.ChangeWord;
+import io.regionfs.store.ChangeOrder;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.MemoryBytes;
 import io.regionfs.store.MemorySource;
@@ -20,6 +23,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * replace this home. If a copy cannot be changed, the service hears that it does not count any more
  * before the change is acknowledged.
  */
-public final class PrimaryReplica {
+public final class PrimaryReplica implements ChangeOrder {
   private static final Logger LOG = LoggerFactory.getLogger(PrimaryReplica.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
 
@@ -45,7 +49,7 @@ public final class PrimaryReplica {
 
   private final ReentrantLock order = new ReentrantLock(true);
   private final WriteLeaseHolder writer;
-  private final Resync maker;
+  private final Resync resync;
   private final InheritedBackups inherited;
 
   /**
@@ -75,14 +79,23 @@ public final class PrimaryReplica {
     this.wanted = wanted;
     this.lease = lease;
     this.writer = new WriteLeaseHolder(inode, region, hosts, this);
-    this.maker = new Resync(inode, region, this, hosts);
+    this.resync = new Resync(inode, region, this, hosts);
     this.inherited = new InheritedBackups(inode, region, this, hosts);
   }
 
+  /** Null if the region has no backups. */
+  public static @Nullable PrimaryReplica of(@Nullable LentRegion region) {
+    return region == null ? null : (PrimaryReplica) region.changes().order();
+  }
+
   /** As {@link InheritedBackups#add}. To be called before anybody uses the region. */
-  void inherit(List<NodeId> counting, boolean areEqual) {
-    inherited.add(counting, areEqual);
+  void inherit(Layout layout, boolean areEqual) {
+    inherited.add(layout, areEqual);
     everTold = true;
+  }
+
+  LentRegion region() {
+    return region;
   }
 
   /** Another host that writes to the region and its copies itself. */
@@ -91,8 +104,8 @@ public final class PrimaryReplica {
   }
 
   /** Makes the copies. */
-  Resync maker() {
-    return maker;
+  Resync resync() {
+    return resync;
   }
 
   public List<Backup> copies() {
@@ -105,6 +118,23 @@ public final class PrimaryReplica {
 
   int wanted() {
     return wanted;
+  }
+
+  /** Whether the region has backups only because it is moving. */
+  public boolean isOnlyMoving() {
+    return wanted == 1;
+  }
+
+  @Override
+  public boolean isAheadOfBackups() {
+    return writer.isExclusive();
+  }
+
+  @Override
+  public void admitReader(NodeId reader) {
+    if (!writer.isLentTo(reader)) {
+      writer.endExclusive();
+    }
   }
 
   /** Whether this thread may change the region. */
@@ -144,16 +174,14 @@ public final class PrimaryReplica {
 
   // ---- being the home
 
-  /**
-   * @throws FsException EAGAIN if this host's lease has run out since it was known to be the home
-   */
+  @Override
   public void requireHome() {
     if (!isHome()) {
       throw new FsException(Errno.EAGAIN, "another host may be the home of region " + inode);
     }
   }
 
-  /** Whether no other host can have become the home. */
+  @Override
   public boolean isHome() {
     return hosts.homes().lease() == lease;
   }
@@ -171,7 +199,7 @@ public final class PrimaryReplica {
     }
     if (now != lease) {
       try {
-        if (!hosts.homes().attributes(inode).home().equals(hosts.homes().self())) {
+        if (!hosts.steps().isPrimaryIn(hosts.homes().attributes(inode).layout())) {
           return false;
         }
       } catch (FsException e) {
@@ -217,7 +245,7 @@ public final class PrimaryReplica {
   }
 
   boolean isInUse() {
-    return this.equals(region.changes().copies());
+    return this.equals(of(region));
   }
 
   void inOrder(Runnable change) {
@@ -233,8 +261,11 @@ public final class PrimaryReplica {
   void tell() {
     if (!told) {
       hosts
-          .homes()
-          .setCopies(inode, copies.stream().filter(Backup::counts).map(Backup::host).toList());
+          .steps()
+          .setBackups(
+              inode,
+              copies.stream().filter(Backup::counts).map(Backup::host).toList(),
+              copies.stream().map(Backup::host).toList());
       told = true;
       everTold = true;
     }
@@ -268,6 +299,7 @@ public final class PrimaryReplica {
       } catch (FsException e) {
         LOG.warn(
             "node {} has no copy of region {} any more: {}", copy.host(), inode, e.getMessage());
+        copy.failed(e);
         failed.add(copy);
       }
     }
@@ -280,18 +312,46 @@ public final class PrimaryReplica {
   void giveUp(List<Backup> some) {
     for (Backup copy : some) {
       copies.remove(copy);
-      told &= !copy.counts();
+      told = false;
       copy.region().close();
       givenUp.add(copy);
     }
     hosts.incomplete(inode);
   }
 
-  /** The copy counts from now on. */
+  /**
+   * Begins an empty backup. The layout lists it first, so that no other part chooses the same host.
+   * A small file with one part saves that command.
+   */
+  Backup add(NodeId host, Layout layout) {
+    boolean listed = layout.hasSeveralParts() || region.slot().size() > Replicator.SMALL_BYTES;
+    hosts.incomplete(inode);
+    try {
+      if (listed) {
+        hosts.steps().addSyncing(inode, host);
+      }
+      Backup copy = hosts.make(inode, host, layout.stripeBytes());
+      copies.add(copy);
+      return copy;
+    } catch (FsException e) {
+      told &= !listed;
+      throw e;
+    }
+  }
+
+  /** The backup is in sync from now on. A new one is given up if the service does not take it. */
   void completed(Backup copy) {
+    boolean isNew = !copy.counts();
     copy.complete(region.slot().size());
     told = false;
-    tell();
+    try {
+      tell();
+    } catch (FsException e) {
+      if (isNew) {
+        giveUp(List.of(copy)); // or every change would fail in the same way
+      }
+      throw e;
+    }
   }
 
   // ---- changes
@@ -314,6 +374,7 @@ public final class PrimaryReplica {
         });
   }
 
+  @Override
   public void write(long offset, long length, MemoryBytes.Source source) {
     inOrder(
         () -> {
@@ -323,9 +384,7 @@ public final class PrimaryReplica {
         });
   }
 
-  /**
-   * @param id 0: the append has none
-   */
+  @Override
   public long append(long length, MemoryBytes.Source source, long id) {
     return inOrder(
         () -> {
@@ -363,6 +422,7 @@ public final class PrimaryReplica {
         });
   }
 
+  @Override
   public void overwrite(long offset, PageRuns runs, long address) {
     inOrder(
         () -> {
@@ -380,6 +440,7 @@ public final class PrimaryReplica {
         });
   }
 
+  @Override
   public void truncate(long size) {
     inOrder(
         () -> {
@@ -388,6 +449,7 @@ public final class PrimaryReplica {
         });
   }
 
+  @Override
   public void allocate(FallocateMode mode, long offset, long length) {
     inOrder(
         () -> {
@@ -399,6 +461,7 @@ public final class PrimaryReplica {
         });
   }
 
+  @Override
   public void setModified(Instant mtime) {
     inOrder(
         () -> {
@@ -407,25 +470,53 @@ public final class PrimaryReplica {
         });
   }
 
-  // ---- ending
-
-  /** Gives up all copies. */
-  void end() {
+  @Override
+  public void extend(long size) {
     inOrder(
         () -> {
-          giveUp(List.copyOf(copies));
-          tell();
-          region.transit().endCopies();
-          region.changes().copies(null);
+          atCopies(copy -> copy.extend(size));
+          region.shape().extend(size);
         });
   }
 
-  /**
-   * The region is gone from this host.
-   *
-   * @param deleted whether nobody needs the copies; otherwise they belong to another home
-   */
-  void close(boolean deleted) {
+  /** A word changes here first, which only a region that promises no copies can afford. */
+  @Override
+  public long changeWord(ChangeWord ask) {
+    if (!isOnlyMoving()) {
+      throw new FsException(Errno.EOPNOTSUPP, "the file has copies at other hosts");
+    }
+    return inOrder(
+        () -> {
+          long old = region.words().change(ask);
+          atCopies(copy -> resync.send(copy, ask.getOffset(), ask.getOffset() + Long.BYTES));
+          return old;
+        });
+  }
+
+  // ---- ending
+
+  /** Gives up all backups, unless a move needs one. */
+  void endUnlessMoving() {
+    if (resync.isMoving()) {
+      return;
+    }
+    inOrder(
+        () -> {
+          if (!resync.isMoving()) {
+            giveUp(List.copyOf(copies));
+            tell();
+            region.role().endBackups();
+            region.changes().order(null);
+          }
+        });
+  }
+
+  @Override
+  public void regionRemoved(boolean deleted) {
+    hosts.later(() -> close(deleted));
+  }
+
+  private void close(boolean deleted) {
     order.lock();
     try {
       giveUp(List.copyOf(copies));

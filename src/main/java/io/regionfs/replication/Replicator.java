@@ -6,13 +6,19 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.NotPrimaryException;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.CopiesChecked;
+import io.regionfs.proto.CopyAdopted;
+import io.regionfs.store.BackupReplicas;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
-import io.regionfs.store.RegionTransit;
+import io.regionfs.store.Role;
 import io.regionfs.threads.DaemonThreads;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -29,12 +35,12 @@ import org.slf4j.LoggerFactory;
  * Sees to it that regions have as many copies as they should: those of this home get new copies for
  * lost ones, and a copy here replaces a home that has ended ({@link Failover}).
  */
-public final class Replicator implements AutoCloseable {
+public final class Replicator implements LentMemory.Replication, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicator.class);
   private static final long PERIOD_MILLIS = 250;
 
   /** The copies of small regions are complete when {@link #keep} returns. */
-  private static final long SMALL_BYTES = 1 << 20;
+  static final long SMALL_BYTES = 1 << 20;
 
   /** What one call compares. */
   private static final long COMPARED_BYTES = 64 << 20;
@@ -44,8 +50,13 @@ public final class Replicator implements AutoCloseable {
 
   private final LentMemory memory;
   private final BackupHosts hosts;
-  private final Failover succession;
+  private final Failover failover;
   private final Inventory inventory;
+  private final Migrations migrations;
+
+  /** The undecided regions of the former process, until {@link #recover}. */
+  private final Set<LentRegion> left = new HashSet<>();
+
   private final RepairWorkers fanOut = new RepairWorkers();
 
   /** The regions of this home that should have copies, and how many hosts should have the bytes. */
@@ -75,9 +86,16 @@ public final class Replicator implements AutoCloseable {
   public Replicator(LentMemory memory, RemoteRegions others, FileHomes homes) {
     this.memory = memory;
     this.hosts = new BackupHosts(others, homes);
-    this.succession = new Failover(memory, hosts, fanOut);
+    this.failover = new Failover(memory, this, hosts, fanOut);
+    this.migrations = new Migrations(memory, this, homes);
     this.inventory = new Inventory(memory, this, hosts);
-    memory.keepCopiesBy(this);
+    memory.forEachRegion(
+        (inode, region) -> {
+          if (region.role().is(Role.UNDECIDED)) {
+            left.add(region);
+          }
+        });
+    memory.replicateBy(this);
     if (!memory.heldCopies().all().isEmpty()) {
       start();
     }
@@ -85,7 +103,7 @@ public final class Replicator implements AutoCloseable {
 
   /** Begins to look after copies: this host has one, or a region here should have some. */
   @SuppressWarnings("FutureReturnValueIgnored") // the tasks report their own failures
-  public synchronized void start() {
+  private synchronized void start() {
     if (!started && !timer.isShutdown()) {
       started = true;
       timer.scheduleWithFixedDelay(
@@ -93,19 +111,27 @@ public final class Replicator implements AutoCloseable {
       filler.scheduleWithFixedDelay(
           () -> logged(this::completeAll), PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
       asker.scheduleWithFixedDelay(
-          () -> logged(succession::askHomes), PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+          () -> logged(failover::askHomes), PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
     }
   }
 
-  public Failover succession() {
-    return succession;
+  Failover failover() {
+    return failover;
+  }
+
+  BackupHosts hosts() {
+    return hosts;
+  }
+
+  public Migrations migrations() {
+    return migrations;
   }
 
   public Inventory inventory() {
     return inventory;
   }
 
-  public static void logged(Runnable task) {
+  static void logged(Runnable task) {
     try {
       task.run();
     } catch (FsException e) {
@@ -126,25 +152,15 @@ public final class Replicator implements AutoCloseable {
   // ---- regions of this home
 
   /**
-   * Gives a region of this home copies, or ends them. While programs of this host use the file
+   * Gives a region of this host backups, or ends them. While programs of this host use the file
    * through the kernel, it gets none; it does as soon as they have closed it.
    *
    * @param number on how many hosts the bytes should be, this one included
    */
+  @Override
   public void keep(InodeId inode, int number) {
-    LentRegion region = memory.find(inode);
-    if (number <= 1) {
-      region.changes().wantCopies(false);
-      PrimaryReplica copied = region.changes().copies();
-      if (copied != null) {
-        wanted.put(inode, 1);
-        copied.end();
-      }
-      forget(inode);
-      return;
-    }
     keepLater(inode, number);
-    if (region.slot().size() <= SMALL_BYTES) {
+    if (number <= 1 || isSmall(inode)) {
       try {
         complete(inode);
       } catch (FsException e) {
@@ -156,11 +172,11 @@ public final class Replicator implements AutoCloseable {
     }
   }
 
-  /** As {@link #keep} with more than one host, but returns at once. */
-  void keepLater(InodeId inode, int number) {
-    memory.find(inode).changes().wantCopies(true);
+  /** As {@link #keep}, but returns at once. */
+  private void keepLater(InodeId inode, int number) {
+    memory.find(inode).role().wantBackups(number > 1);
     synchronized (this) {
-      wanted.put(inode, number);
+      wanted.put(inode, Math.max(1, number));
       hosts.incomplete(inode);
     }
     start();
@@ -171,16 +187,13 @@ public final class Replicator implements AutoCloseable {
     return wanted.getOrDefault(inode, 1);
   }
 
-  /** Asks the service how many copies a region should have. The home may have missed a change. */
+  /**
+   * Asks the service how many replicas a region should have. This host may have missed a change.
+   */
   void learnWanted(InodeId inode) {
-    Attributes file = hosts.homes().attributes(inode);
-    if (!file.home().equals(hosts.homes().self())) {
-      return;
-    }
-    if (file.copies().wanted() > 1) {
-      keepLater(inode, file.copies().wanted());
-    } else {
-      keep(inode, 1);
+    Layout layout = hosts.homes().attributes(inode).layout();
+    if (hosts.steps().isPrimaryIn(layout)) {
+      keepLater(inode, layout.wanted());
     }
   }
 
@@ -199,8 +212,8 @@ public final class Replicator implements AutoCloseable {
 
   private void completeOrNote(InodeId inode) {
     logged(() -> complete(inode));
-    PrimaryReplica copied = copiesOf(inode);
-    long filled = copied == null ? 0 : copied.copies().stream().filter(Backup::isFilled).count();
+    PrimaryReplica primary = copiesOf(inode);
+    long filled = primary == null ? 0 : primary.copies().stream().filter(Backup::isFilled).count();
     if (hosts.incomplete().contains(inode) && filled < wanted(inode) - 1) {
       uncopied.add(inode);
     }
@@ -218,10 +231,10 @@ public final class Replicator implements AutoCloseable {
   public int copiedRegionCount() {
     int count = 0;
     for (InodeId inode : wanted.keySet()) {
-      PrimaryReplica copied = copiesOf(inode);
+      PrimaryReplica primary = copiesOf(inode);
       count +=
-          copied != null
-                  && copied.copies().stream().anyMatch(copy -> copy.counts() && !copy.isDoubted())
+          primary != null
+                  && primary.copies().stream().anyMatch(copy -> copy.counts() && !copy.isDoubted())
               ? 1
               : 0;
     }
@@ -230,8 +243,7 @@ public final class Replicator implements AutoCloseable {
 
   /** Null if the region is gone, or has no copies. */
   private @Nullable PrimaryReplica copiesOf(InodeId inode) {
-    LentRegion region = memory.findOrNull(inode);
-    return region == null ? null : region.changes().copies();
+    return PrimaryReplica.of(memory.findOrNull(inode));
   }
 
   /** What is left to do until all regions of this home have their copies. */
@@ -240,8 +252,8 @@ public final class Replicator implements AutoCloseable {
     long bytes = 0;
     for (InodeId inode : hosts.incomplete()) {
       LentRegion region = memory.findOrNull(inode);
-      PrimaryReplica copied = region == null ? null : region.changes().copies();
-      List<Backup> copies = copied == null ? List.of() : copied.copies();
+      PrimaryReplica primary = PrimaryReplica.of(region);
+      List<Backup> copies = primary == null ? List.of() : primary.copies();
       int needed = wanted(inode) - 1;
       if (region != null && copies.stream().filter(Backup::isFilled).count() < needed) {
         long size = region.slot().size();
@@ -266,16 +278,21 @@ public final class Replicator implements AutoCloseable {
     }
     checkHome(inode);
     if (number <= 1) {
-      keep(inode, number);
+      PrimaryReplica ending = PrimaryReplica.of(region);
+      if (ending != null) {
+        ending.want(1);
+        ending.endUnlessMoving();
+      }
+      forgetIfGone(inode);
       return;
     }
-    PrimaryReplica copied = begun(inode, region, number);
-    if (copied != null) {
-      copied.want(number);
-      if (copied.maker().complete()) {
+    PrimaryReplica primary = begun(inode, region, number);
+    if (primary != null) {
+      primary.want(number);
+      if (primary.resync().complete()) {
         hosts.incomplete().remove(inode);
         uncopied.remove(inode);
-        if (!copied.isComplete() || !copied.isInUse()) { // a copy was lost since, or it has moved
+        if (!primary.isComplete() || !primary.isInUse()) { // a copy was lost since, or it has moved
           hosts.incomplete(inode);
         }
       }
@@ -285,7 +302,7 @@ public final class Replicator implements AutoCloseable {
   /** Null if the region cannot have copies now. */
   private @Nullable PrimaryReplica begun(InodeId inode, LentRegion region, int number) {
     synchronized (region) {
-      PrimaryReplica known = region.changes().copies();
+      PrimaryReplica known = PrimaryReplica.of(region);
       if (known != null) {
         return known;
       }
@@ -293,94 +310,180 @@ public final class Replicator implements AutoCloseable {
       if (valid < 0) {
         return null;
       }
-      PrimaryReplica copied = new PrimaryReplica(inode, region, hosts, number, valid);
-      if (!region.transit().beginCopies(copied::isChangedByThisThread)) {
+      PrimaryReplica primary = new PrimaryReplica(inode, region, hosts, number, valid);
+      if (!region.role().beginBackups(primary::isChangedByThisThread)) {
         return null;
       }
-      region.changes().copies(copied);
-      return copied;
+      region.changes().order(primary);
+      return primary;
     }
-  }
-
-  /** The region may have come back since the caller has missed it. */
-  private synchronized void forgetIfGone(InodeId inode) {
-    if (memory.findOrNull(inode) == null || !wanted.containsKey(inode)) {
-      forget(inode);
-    }
-  }
-
-  private void forget(InodeId inode) {
-    wanted.remove(inode);
-    uncopied.remove(inode);
-    hosts.incomplete().remove(inode);
-  }
-
-  /** The copies of a region that is about to move, or one of whose copies is. */
-  PrimaryReplica forMove(InodeId inode, int number) {
-    keepLater(inode, number);
-    LentRegion region = memory.find(inode);
-    PrimaryReplica copied = begun(inode, region, number);
-    if (copied == null) {
-      throw region.slot().isDirect()
-          ? RegionTransit.usedByKernel()
-          : new FsException(Errno.EAGAIN, "region " + inode + " cannot get copies now");
-    }
-    return copied;
   }
 
   /**
-   * Takes over the copies that count, because this process has become the home of a region. Nobody
-   * can use the region before.
-   *
-   * @param equal as in {@link InheritedBackups#add}
-   * @param publish lets others find the region
+   * Forgets a region that is gone or needs no backups. That may have changed since the caller
+   * looked.
    */
-  public void inherit(LentRegion region, Attributes file, boolean equal, Runnable publish) {
-    InodeId inode = file.inode();
-    int number = Math.max(1, file.copies().wanted());
-    PrimaryReplica copied =
-        new PrimaryReplica(inode, region, hosts, number, PrimaryReplica.UNKNOWN_LEASE);
-    copied.inherit(file.copies().hosts(), equal);
-    region.changes().copies(copied);
-    region.transit().resumeWithCopies(copied::isChangedByThisThread);
-    publish.run();
-    keepLater(inode, number);
-    logged(() -> checkHome(inode));
+  private synchronized void forgetIfGone(InodeId inode) {
+    LentRegion region = memory.findOrNull(inode);
+    if (region == null || (wanted(inode) == 1 && PrimaryReplica.of(region) == null)) {
+      wanted.remove(inode);
+      uncopied.remove(inode);
+      hosts.incomplete().remove(inode);
+    }
   }
 
-  /** As {@link PrimaryReplica#close}, but returns at once. */
-  public void dropped(PrimaryReplica copied, boolean deleted) {
-    if (!filler.isShutdown()) {
-      filler.execute(() -> logged(() -> copied.close(deleted)));
+  /** Lets a region have backups, because one of its replicas is about to move. */
+  PrimaryReplica forMove(InodeId inode, LentRegion region, int number) {
+    PrimaryReplica primary = begun(inode, region, number);
+    if (primary == null) {
+      throw region.slot().isDirect()
+          ? new FsException(Errno.EBUSY, "programs of its host have the file open")
+          : new FsException(Errno.EAGAIN, "region " + inode + " cannot get copies now");
     }
+    primary.want(number);
+    keepLater(inode, number);
+    return primary;
+  }
+
+  /** Drops the backup that a move has added, if it is one too many. */
+  void abortMove(InodeId inode) {
+    PrimaryReplica primary = copiesOf(inode);
+    if (primary != null) {
+      primary.resync().endMove();
+      if (primary.isOnlyMoving()) {
+        complete(inode);
+      } else {
+        primary.inOrder(primary.resync()::endSurplus);
+      }
+    }
+  }
+
+  /**
+   * Ends the role {@link Role#UNDECIDED} of a region, because the layout names this host as its
+   * primary. The backups in sync stay so.
+   *
+   * @param equal as in {@link InheritedBackups#add}
+   */
+  void serve(LentRegion region, Attributes file, boolean equal) {
+    InodeId inode = file.inode();
+    ReplicaSet part = hosts.steps().ownPart(file.layout());
+    if (!part.isReplicated()) {
+      region.role().wantBackups(false);
+      region.role().resume(null);
+      return;
+    }
+    PrimaryReplica primary =
+        new PrimaryReplica(inode, region, hosts, part.wanted(), PrimaryReplica.UNKNOWN_LEASE);
+    primary.inherit(file.layout(), equal);
+    region.changes().order(primary);
+    region.role().resume(primary::isChangedByThisThread);
+    keepLater(inode, part.wanted());
+    logged(() -> checkHome(inode));
+    if (equal) {
+      logged(() -> primary.inOrder(primary.resync()::endSurplus)); // adopts the backups at once
+    }
+  }
+
+  /**
+   * Asks the service about the regions that a former process has left, if they had or wanted
+   * backups. To be called once, before they are used.
+   */
+  public void recover() {
+    memory.forEachRegion(
+        (inode, region) -> {
+          boolean undecided = left.remove(region);
+          try {
+            if (undecided) {
+              decide(region, hosts.steps().fenceFormerProcess(inode));
+            } else if (region.slot().wantsCopies()) {
+              learnWanted(inode);
+            }
+          } catch (FsException e) {
+            if (e.errno() != Errno.ENOENT) {
+              throw e;
+            }
+            if (undecided) { // otherwise the service may not know the file yet
+              memory.abandon(inode, region, NotPrimaryException.UNKNOWN);
+            }
+          }
+        });
+  }
+
+  private void decide(LentRegion region, Attributes file) {
+    long version = file.layout().version();
+    switch (file.layout().roleOf(hosts.homes().self())) {
+      case PRIMARY -> serve(region, file, false);
+      case IN_SYNC -> {
+        memory.demote(file.inode(), region, version);
+        start();
+      }
+      case SYNCING, NONE -> memory.abandon(file.inode(), region, version);
+    }
+  }
+
+  @Override
+  public void deleted(InodeId inode) {
+    inventory.forget(inode);
+  }
+
+  @Override
+  public void replaceLost(InodeId inode) {
+    failover.replaceLost(inode);
   }
 
   /** Compares a part of a region of this home with its copies. */
   public CopiesChecked compare(InodeId inode, long from) {
     LentRegion region = memory.find(inode);
-    PrimaryReplica copied = region.changes().copies();
-    if (copied == null) {
+    PrimaryReplica primary = PrimaryReplica.of(region);
+    if (primary == null) {
       return CopiesChecked.getDefaultInstance();
     }
     int different =
-        new ReplicaComparison(inode, region, copied, hosts).compare(from, COMPARED_BYTES);
+        new ReplicaComparison(inode, region, primary, hosts).compare(from, COMPARED_BYTES);
     long next = from + COMPARED_BYTES;
     return CopiesChecked.newBuilder()
         .setNext(next < region.slot().size() ? next : 0)
-        .setComplete((int) copied.copies().stream().filter(Backup::isFilled).count())
+        .setComplete((int) primary.copies().stream().filter(Backup::isFilled).count())
         .setDifferent(different)
         .build();
   }
 
-  /**
-   * Makes sure that a host which asks for a copy here is the region's home, because this host has
-   * bytes of the region that it would give up. A host that was cut off may believe to be the home.
-   */
-  public void requireHome(InodeId inode, NodeId host) {
-    NodeId home = hosts.homes().attributes(inode).home();
-    if (!home.equals(host)) {
-      throw new FsException(Errno.ESTALE, "region " + inode + " is at node " + home);
+  // ---- backups at this host
+
+  /** Begins an empty backup for another host's region. */
+  public void makeBackup(InodeId inode, long number, NodeId primary) {
+    LentRegion stale = memory.findOrNull(inode);
+    BackupReplicas held = memory.heldCopies();
+    if (stale != null || held.isOfAnother(inode, primary) || held.isReplacingHome(inode)) {
+      requirePrimary(inode, primary);
     }
+    memory.makeBackup(inode, number, primary, stale);
+    start();
+  }
+
+  /** As {@link BackupReplicas#adopt}. */
+  public CopyAdopted adoptBackup(InodeId inode, long number, NodeId primary, long size) {
+    requirePrimary(inode, primary);
+    start();
+    return memory.heldCopies().adopt(inode, number, primary, size);
+  }
+
+  /**
+   * Makes sure that a host may replace what this host has of a file. A host that was cut off may
+   * believe that it is still a primary, and this host may have another part.
+   */
+  private void requirePrimary(InodeId inode, NodeId host) {
+    Layout layout = hosts.homes().attributes(inode).layout();
+    if (layout.roleOf(host) != ReplicaSet.Role.PRIMARY) {
+      throw new FsException(
+          Errno.ESTALE, "region " + inode + " is at node " + layout.home() + ", not at " + host);
+    }
+    LayoutSteps.requireNoOtherPart(layout, hosts.homes().self(), layout.partOf(host));
+  }
+
+  /** As {@link Failover#expect}. */
+  public void expectedAsPrimary(InodeId inode) {
+    failover.expect(inode);
   }
 
   // ---- looking after them
@@ -395,7 +498,7 @@ public final class Replicator implements AutoCloseable {
       for (NodeId host : hosts.newlyEnded()) {
         doubtCopies(host, wanted.keySet());
       }
-      succession.replaceEnded();
+      failover.replaceEnded();
       checkSome();
     }
   }
@@ -404,31 +507,31 @@ public final class Replicator implements AutoCloseable {
   public void lostAt(NodeId host, List<InodeId> inodes) {
     doubtCopies(host, inodes);
     if (inodes.stream().anyMatch(memory.heldCopies()::has)) {
-      succession.askSoon();
+      failover.askSoon();
     }
   }
 
   private void doubtCopies(NodeId host, Collection<InodeId> inodes) {
     for (InodeId inode : inodes) {
-      PrimaryReplica copied = copiesOf(inode);
-      if (copied != null) {
-        copied.doubtCopyAt(host);
+      PrimaryReplica primary = copiesOf(inode);
+      if (primary != null) {
+        primary.doubtCopyAt(host);
       }
     }
   }
 
   /** As {@link PrimaryReplica#mayUseCopyAt}. */
   public boolean mayUseCopyAt(NodeId host, InodeId inode) {
-    PrimaryReplica copied = copiesOf(inode);
-    return copied != null && copied.mayUseCopyAt(host);
+    PrimaryReplica primary = copiesOf(inode);
+    return primary != null && primary.mayUseCopyAt(host);
   }
 
   private void checkHome(InodeId inode) {
     LentRegion region = memory.findOrNull(inode);
-    PrimaryReplica copied = region == null ? null : region.changes().copies();
-    if (region != null && copied != null && !copied.isStillHome()) {
+    PrimaryReplica primary = PrimaryReplica.of(region);
+    if (region != null && primary != null && !primary.isStillHome()) {
       LOG.info("another host has replaced this one as the home of region {}", inode);
-      memory.abandon(inode, region);
+      memory.abandon(inode, region, NotPrimaryException.UNKNOWN);
     }
   }
 
@@ -442,9 +545,9 @@ public final class Replicator implements AutoCloseable {
     }
     int count = Math.min(LOOKED_AT, next.size());
     for (InodeId inode : next.subList(0, count)) {
-      PrimaryReplica copied = copiesOf(inode);
-      if (copied != null) {
-        logged(copied.maker()::check);
+      PrimaryReplica primary = copiesOf(inode);
+      if (primary != null) {
+        logged(primary.resync()::check);
       }
     }
     next = next.subList(count, next.size());
@@ -452,6 +555,7 @@ public final class Replicator implements AutoCloseable {
 
   @Override
   public void close() {
+    migrations.close();
     timer.shutdownNow();
     filler.shutdownNow();
     asker.shutdownNow();

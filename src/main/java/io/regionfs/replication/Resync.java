@@ -6,14 +6,14 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.placement.Placer;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.MemorySource;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -24,15 +24,18 @@ final class Resync {
   private static final Logger LOG = LoggerFactory.getLogger(Resync.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
 
+  /** A backup gets memory for this many bytes in one call. */
+  private static final long ALLOCATED_BYTES = 16 << 20;
+
   /** A host that takes over the region asks for its next step more often than this. */
   private static final long MOVING_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /** How long one of these steps copies. It occupies a thread that serves other hosts' writes. */
+  /** How long one of these steps copies. */
   private static final long STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private final InodeId inode;
   private final LentRegion region;
-  private final PrimaryReplica copied;
+  private final PrimaryReplica primary;
   private final BackupHosts hosts;
 
   /**
@@ -40,10 +43,10 @@ final class Resync {
    */
   private volatile long movingUntil = System.nanoTime();
 
-  Resync(InodeId inode, LentRegion region, PrimaryReplica copied, BackupHosts hosts) {
+  Resync(InodeId inode, LentRegion region, PrimaryReplica primary, BackupHosts hosts) {
     this.inode = inode;
     this.region = region;
-    this.copied = copied;
+    this.primary = primary;
     this.hosts = hosts;
   }
 
@@ -54,87 +57,88 @@ final class Resync {
    * @return false if this has to be tried again later, for example because no host has room
    */
   boolean complete() {
-    while (copied.isInUse() && !copied.isComplete()) {
+    while (primary.isInUse() && !primary.isComplete()) {
       Backup copy = isMoving() ? null : beginOrEnd();
       if (copy == null) {
-        return copied.isComplete();
+        return primary.isComplete();
       }
       boolean counted = copy.counts();
       if (!fill(copy) && !counted) { // an old copy that turns out to be lost is replaced at once
-        return copied.isComplete();
+        return primary.isComplete();
       }
     }
     return true;
   }
 
-  private boolean isMoving() {
+  boolean isMoving() {
     return System.nanoTime() - movingUntil < 0;
+  }
+
+  /** No move needs a backup any more. */
+  void endMove() {
+    movingUntil = System.nanoTime();
   }
 
   /** Returns a copy that has to be filled, or null if there is none. */
   private @Nullable Backup beginOrEnd() {
-    return copied.inOrder(
+    return primary.inOrder(
         () -> {
           giveUpEnded();
           endSurplus();
           Backup copy = unfilled();
-          return copy == null && copied.copies().size() < copied.wanted() - 1 ? begin() : copy;
+          return copy == null && primary.copies().size() < primary.wanted() - 1 ? begin() : copy;
         });
   }
 
   /** Ends the newest copies if there are too many. The caller holds the order of changes. */
   void endSurplus() {
-    List<Backup> copies = copied.copies();
-    int wanted = copied.wanted() - 1;
+    List<Backup> copies = primary.copies();
+    int wanted = primary.wanted() - 1;
     if (copies.size() > wanted && !isMoving()) {
-      copied.giveUp(List.copyOf(copies.subList(wanted, copies.size())));
-      copied.tell();
+      primary.giveUp(List.copyOf(copies.subList(wanted, copies.size())));
+      primary.tell();
     }
   }
 
   private @Nullable Backup unfilled() {
-    return copied.copies().stream().filter(copy -> !copy.isFilled()).findFirst().orElse(null);
+    return primary.copies().stream().filter(copy -> !copy.isFilled()).findFirst().orElse(null);
   }
 
   private @Nullable Backup copyAt(NodeId host) {
-    return copied.copies().stream().filter(copy -> copy.host().equals(host)).findAny().orElse(null);
+    return primary.copies().stream()
+        .filter(copy -> copy.host().equals(host))
+        .findAny()
+        .orElse(null);
   }
 
   private @Nullable Backup begin() {
-    Set<NodeId> taken = new HashSet<>();
-    copied.copies().forEach(copy -> taken.add(copy.host()));
-    while (true) {
-      NodeId host = hosts.homes().placeForCopy(region.slot().allocatedBytes(), taken);
-      if (host == null) {
-        return null;
-      }
+    Layout layout = hosts.homes().attributes(inode).layout();
+    Placer placer =
+        Placer.among(hosts.homes().recentNodes())
+            .except(layout.hosts())
+            .except(primary.copies().stream().map(Backup::host).toList());
+    for (NodeId host : placer.emptiest(Integer.MAX_VALUE, region.slot().allocatedBytes())) {
       try {
-        return beginAt(host);
+        return primary.add(host, layout);
       } catch (FsException e) {
         if (e.errno() == Errno.EINTR) {
           throw e;
         }
         LOG.debug("node {} makes no copy of region {} now: {}", host, inode, e.getMessage());
-        if (e.errno() != Errno.ENOSPC) {
+        primary.tell();
+        if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EBUSY) {
           return null; // writers have waited long enough
         }
-        taken.add(host);
       }
     }
-  }
-
-  private Backup beginAt(NodeId host) {
-    Backup copy = hosts.make(inode, host);
-    copied.copies().add(copy);
-    hosts.incomplete(inode);
-    return copy;
+    return null;
   }
 
   /** Returns false if the copy was given up. */
   private boolean fill(Backup copy) {
     Throttle throttle = new Throttle();
-    while (!copy.isFilled() && copied.copies().contains(copy)) {
-      copied.inOrder(() -> fillPiece(copy));
+    while (!copy.isFilled() && primary.copies().contains(copy)) {
+      primary.inOrder(() -> fillPiece(copy));
       throttle.pauseIf(copy.copied() < region.slot().size());
     }
 
@@ -150,15 +154,21 @@ final class Resync {
     movingUntil = start + MOVING_NANOS;
     try {
       Backup its =
-          copied.inOrder(() -> Objects.requireNonNullElseGet(copyAt(host), () -> beginAt(host)));
+          primary.inOrder(
+              () ->
+                  Objects.requireNonNullElseGet(
+                      copyAt(host),
+                      () -> primary.add(host, hosts.homes().attributes(inode).layout())));
       Backup next = unfilled();
       for (; next != null && System.nanoTime() - start < STEP_NANOS; next = unfilled()) {
         Backup copy = next;
-        copied.inOrder(() -> fillPiece(copy));
+        primary.inOrder(() -> fillPiece(copy));
       }
       if (copyAt(host) == null) {
-        throw new FsException(
-            Errno.ENOSPC, "the other host has no room for it, or does not answer");
+        FsException why = its.failure();
+        throw why != null && why.errno() == Errno.ENOSPC
+            ? new FsException(Errno.ENOSPC, "the other host has no room for it", why)
+            : new FsException(Errno.ESTALE, "the other host has lost its copy, or does not answer");
       }
       return TakeOverProgress.newBuilder()
           .setCopied(its.copied())
@@ -166,7 +176,9 @@ final class Resync {
           .setFinished(next == null)
           .build();
     } catch (FsException e) {
-      movingUntil = start;
+      if (e.errno() != Errno.EAGAIN) {
+        endMove();
+      }
       throw e;
     }
   }
@@ -184,48 +196,72 @@ final class Resync {
 
   /** Ends the copy at one host, after {@link #fillFor} another. */
   void replace(NodeId from, NodeId to) {
-    copied.inOrder(
+    primary.inOrder(
         () -> {
           requireFilledFor(to);
           Backup old = copyAt(from);
           if (old != null) {
-            copied.giveUp(List.of(old));
-            copied.tell();
+            primary.giveUp(List.of(old));
+            primary.tell();
           }
-          movingUntil = System.nanoTime();
+          endMove();
         });
   }
 
   /** Copies one piece. After the last one, the copy counts. */
   private void fillPiece(Backup copy) {
-    if (copy.isFilled() || !copied.copies().contains(copy)) {
+    if (copy.isFilled() || !primary.copies().contains(copy)) {
       return;
     }
     long size = region.slot().size();
+    if (copy.copied() == 0) {
+      copy.beginCopying(size);
+    }
     long data = region.nextData(copy.copied());
     long hole = (data < 0 ? size : data) - copy.copied();
     if (copy.counts() && hole > 0) { // it was not empty at the beginning
-      copied.at(List.of(copy), one -> one.allocate(FallocateMode.PUNCH_HOLE, copy.copied(), hole));
+      primary.at(List.of(copy), one -> one.allocate(FallocateMode.PUNCH_HOLE, copy.copied(), hole));
     }
-    if (data >= 0) {
-      long end = Math.min(data + PIECE_BYTES, region.seek(data, true));
-      copied.at(List.of(copy), one -> send(one, data, end));
+    if (data >= 0 && data < copy.goal()) {
+      long dataEnd = region.seek(data, true);
+      long end = Math.min(data + PIECE_BYTES, dataEnd);
+      primary.at(
+          List.of(copy),
+          one -> {
+            prepare(copy, data, dataEnd);
+            send(one, data, end);
+          });
       copy.copied(end);
     } else {
       finish(copy, size);
     }
   }
 
+  /**
+   * Gives a backup its size and its memory before the bytes. Writes that extend a region would ask
+   * for memory ahead, also where the file has holes.
+   */
+  private void prepare(Backup copy, long data, long dataEnd) {
+    if (copy.copied() == 0 && (data > 0 || dataEnd < copy.goal())) {
+      copy.region().truncate(copy.goal());
+    }
+    if (data >= copy.allocatedTo() && dataEnd - data > PIECE_BYTES) {
+      long end = Math.min(dataEnd, (data / ALLOCATED_BYTES + 1) * ALLOCATED_BYTES);
+      copy.region().allocate(FallocateMode.ALLOCATE, data, end - data);
+      copy.allocatedTo(end);
+    }
+  }
+
   private void finish(Backup copy, long size) {
-    copied.at(
+    primary.at(
         List.of(copy),
         one -> {
           one.truncate(size);
           var unused = one.finalStat();
           one.setModified(region.slot().stat().mtime());
         });
-    if (copied.copies().contains(copy)) {
-      copied.completed(copy);
+    if (primary.copies().contains(copy)) {
+      primary.completed(copy);
     }
   }
 
@@ -251,22 +287,22 @@ final class Resync {
   /** The caller holds the order of changes. */
   private void giveUpEnded() {
     List<Backup> gone =
-        copied.copies().stream().filter(copy -> !hosts.homes().isAlive(copy.host())).toList();
+        primary.copies().stream().filter(copy -> !hosts.homes().isAlive(copy.host())).toList();
     if (!gone.isEmpty()) {
-      copied.giveUp(gone);
-      copied.tell();
+      primary.giveUp(gone);
+      primary.tell();
     }
   }
 
   /** Gives up copies at hosts that have ended or have lost them. */
   void check() {
-    if (copied.writer().isWriting()) {
+    if (primary.writer().isWriting()) {
       return;
     }
-    copied.inOrder(
+    primary.inOrder(
         () -> {
           giveUpEnded();
-          copied.atCopies(Region::finalStat); // also gives back memory that was ahead of writes
+          primary.atCopies(Region::finalStat); // also gives back memory that was ahead of writes
         });
   }
 }

@@ -29,7 +29,7 @@ public final class WriteLeaseHolder {
   private final InodeId inode;
   private final LentRegion region;
   private final BackupHosts hosts;
-  private final PrimaryReplica copied;
+  private final PrimaryReplica primary;
 
   /** Held during a call of the holder. */
   private final ReentrantLock calls = new ReentrantLock();
@@ -51,23 +51,25 @@ public final class WriteLeaseHolder {
     public static final Grant NONE = new Grant(List.of(), false);
   }
 
-  WriteLeaseHolder(InodeId inode, LentRegion region, BackupHosts hosts, PrimaryReplica copied) {
+  WriteLeaseHolder(InodeId inode, LentRegion region, BackupHosts hosts, PrimaryReplica primary) {
     this.inode = inode;
     this.region = region;
     this.hosts = hosts;
-    this.copied = copied;
+    this.primary = primary;
   }
 
   /** Gives a host the lease, until this home recalls it. */
   public Grant lend(Holder host) {
-    return copied.ordered(
+    return primary.ordered(
         () -> {
-          if (!copied.isComplete() || (holder != null && !host.equals(holder))) {
+          if (primary.isOnlyMoving()
+              || !primary.isComplete()
+              || (holder != null && !host.equals(holder))) {
             return Grant.NONE;
           }
-          copied.tell();
+          primary.tell();
           set(host);
-          Grant grant = new Grant(List.copyOf(copied.copies()), excludeReaders(host.host));
+          Grant grant = new Grant(List.copyOf(primary.copies()), excludeReaders(host.host));
           LOG.debug("node {} writes to region {}: {}", host.host, inode, grant);
           return grant;
         });
@@ -107,7 +109,7 @@ public final class WriteLeaseHolder {
     if (exclusive) {
       region.readers().add(NodeId.NONE);
       boolean unused =
-          copied.ordered(
+          primary.ordered(
               () -> {
                 if (exclusive) {
                   recall();
@@ -132,7 +134,7 @@ public final class WriteLeaseHolder {
    * @throws FsException ESTALE if the lease has ended
    */
   public <T> T call(long lease, Supplier<T> call) {
-    copied.requireHome();
+    primary.requireHome();
     calls.lock();
     try {
       Holder now = holder;
@@ -155,7 +157,7 @@ public final class WriteLeaseHolder {
    * @param complete whether each of its writes has reached all copies and the home
    */
   public void returned(long lease, boolean complete) {
-    copied.ordered(
+    primary.ordered(
         () -> {
           Holder now = holder;
           if (now != null && now.lease == lease) {
@@ -188,11 +190,11 @@ public final class WriteLeaseHolder {
     if (complete) {
       exclusive = false;
     } else {
-      copied.copies().forEach(Backup::refill);
+      primary.copies().forEach(Backup::refill);
       hosts.incomplete(inode);
       fence();
       long size = region.slot().size();
-      copied.atCopies(copy -> copy.truncate(size));
+      primary.atCopies(copy -> copy.truncate(size));
       repeatLastWrite();
     }
     region.shape().trim();
@@ -202,8 +204,8 @@ public final class WriteLeaseHolder {
   private void repeatLastWrite() {
     if (exclusive) {
       long range = region.slot().writtenRange();
-      copied.atCopies(
-          copy -> copied.maker().send(copy, Slot.writtenFrom(range), Slot.writtenTo(range)));
+      primary.atCopies(
+          copy -> primary.resync().send(copy, Slot.writtenFrom(range), Slot.writtenTo(range)));
       exclusive = false;
     }
   }
@@ -211,7 +213,7 @@ public final class WriteLeaseHolder {
   /** What the former holder still sends changes nothing any more. */
   private void fence() {
     region.fence();
-    copied.replaceCopies(copy -> hosts.renumber(inode, copy));
+    primary.replaceCopies(copy -> hosts.renumber(inode, copy));
   }
 
   /**
@@ -222,6 +224,6 @@ public final class WriteLeaseHolder {
     Holder now = holder;
     return now != null
         && hosts.homes().isAlive(now.host)
-        && copied.copies().stream().allMatch(copy -> hosts.homes().isAlive(copy.host()));
+        && primary.copies().stream().allMatch(copy -> hosts.homes().isAlive(copy.host()));
   }
 }

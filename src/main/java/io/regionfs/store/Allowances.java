@@ -306,4 +306,11 @@ public final class Allowances implements AutoCloseable {
       returns.shutdownNow();
     }
   }
+
+  /** This host has become the primary of a region: it soon tells the service what that uses. */
+  void promoted(LentSlot region) {
+    if (areNeeded()) {
+      Known unused = of(region);
+    }
+  }
 }

@@ -6,21 +6,13 @@ import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.data.Slot;
 import io.regionfs.data.TransferBuffer;
-import io.regionfs.dataserver.SmallFileReplies;
 import io.regionfs.meta.AllowanceService;
-import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
-import io.regionfs.proto.CopiesChecked;
-import io.regionfs.replication.BackupReplicas;
-import io.regionfs.replication.FileHomes;
-import io.regionfs.replication.PrimaryReplica;
-import io.regionfs.replication.RegionRecovery;
-import io.regionfs.replication.Replicator;
 import io.regionfs.store.passthrough.LingeringMappings;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
@@ -33,13 +25,16 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.Collections;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
+import java.util.function.BiConsumer;
 import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +57,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class LentMemory implements Regions {
   private static final Logger LOG = LoggerFactory.getLogger(LentMemory.class);
+
+  private static final int MOST_DEPARTURES = 4096;
 
   private final MemoryDirectory directory;
   private final SlotTable slots;
@@ -88,12 +85,26 @@ public final class LentMemory implements Regions {
 
   private final BackupReplicas held;
 
+  /** The layout versions in which the latest regions have left this host, the oldest first. */
+  private final Map<InodeId, Long> departures = Collections.synchronizedMap(new LinkedHashMap<>());
+
   /** Null until this host can reach others. */
-  private volatile @Nullable Replicator copies;
+  private volatile @Nullable Replication replication;
 
   private volatile boolean closed;
 
   private volatile boolean draining;
+
+  /** Looks after the replicas of this host's regions. */
+  public interface Replication {
+    /** As {@link Regions#keepCopies}. */
+    void keep(InodeId inode, int wanted);
+
+    /** As {@link Regions#replaceLost}. */
+    void replaceLost(InodeId inode);
+
+    void deleted(InodeId inode);
+  }
 
   private LentMemory(
       MemoryDirectory directory,
@@ -201,9 +212,7 @@ public final class LentMemory implements Regions {
       if (hasFile && region.recover()) {
         stillUsed.add(inode);
       }
-      if (slot.state() != Slot.ALONE) {
-        region.transit().recover();
-      }
+
       regions.put(inode, region);
     }
     withFile.removeAll(regions.keySet());
@@ -251,9 +260,9 @@ public final class LentMemory implements Regions {
     return Set.copyOf(stillUsed);
   }
 
-  /** As {@link RegionRecovery#settle}, for all regions. To be called once, before they are used. */
-  public void settleMoves(FileHomes homes) {
-    regions.forEach(new RegionRecovery(this, homes)::settle);
+  /** Visits the regions that are no backups. */
+  public void forEachRegion(BiConsumer<InodeId, LentRegion> visit) {
+    regions.forEach(visit);
   }
 
   @Override
@@ -296,8 +305,8 @@ public final class LentMemory implements Regions {
   }
 
   /**
-   * Returns a region, or fails with EIO if it is not here, and with EAGAIN if this host is just
-   * becoming its home.
+   * Returns a region, or fails with {@link NotPrimaryException} if it is not here, and with EAGAIN
+   * if this host is just becoming its primary.
    */
   public LentRegion find(InodeId inode) {
     LentRegion region = regions.get(inode);
@@ -308,7 +317,8 @@ public final class LentMemory implements Regions {
       region = regions.get(inode); // it may have become so in between
     }
     if (region == null) {
-      throw new NotPrimaryException(inode, NotPrimaryException.UNKNOWN);
+      throw new NotPrimaryException(
+          inode, departures.getOrDefault(inode, NotPrimaryException.UNKNOWN));
     }
     return region;
   }
@@ -329,9 +339,7 @@ public final class LentMemory implements Regions {
       return found;
     }
     synchronized (held) { // a copy has the same file as a region would
-      return held.has(inode) || held.isReplacingHome(inode)
-          ? find(inode)
-          : regions.computeIfAbsent(inode, this::newRegion);
+      return held.has(inode) ? find(inode) : regions.computeIfAbsent(inode, this::newRegion);
     }
   }
 
@@ -342,23 +350,8 @@ public final class LentMemory implements Regions {
     if (ended.contains(inode)) {
       throw new FsException(Errno.EIO, "region " + inode + " was ended");
     }
+    departures.remove(inode);
     return new LentRegion(inode, slots.occupy(inode, clock.instant()), host, clock);
-  }
-
-  /**
-   * Makes the region of a file that moves here, for this thread alone. What this home had of the
-   * file before does not count any more.
-   */
-  public LentRegion makeArriving(InodeId inode) {
-    drop(inode);
-    LentRegion region = newRegion(inode);
-    region.transit().arrive();
-    LentRegion other = regions.putIfAbsent(inode, region);
-    if (other != null) {
-      region.drop(slots, false);
-      throw new FsException(Errno.EBUSY, "the file is being moved here already");
-    }
-    return region;
   }
 
   /** 0 marks a free slot. */
@@ -397,7 +390,7 @@ public final class LentMemory implements Regions {
   /** Whether this host has a region or a copy of the file. */
   public boolean hasBytesOf(InodeId inode) {
     synchronized (held) {
-      return held.has(inode) || held.isReplacingHome(inode) || regions.containsKey(inode);
+      return held.has(inode) || regions.containsKey(inode);
     }
   }
 
@@ -410,57 +403,39 @@ public final class LentMemory implements Regions {
     return held;
   }
 
-  /** From now on, regions can have copies at other hosts. */
-  public void keepCopiesBy(Replicator keeper) {
-    copies = keeper;
+  /** From now on, regions can have backups at other hosts. */
+  public void replicateBy(Replication now) {
+    replication = now;
   }
 
   public boolean hasCopies(InodeId inode) {
     LentRegion region = regions.get(inode);
-    return region != null && region.changes().copies() != null;
-  }
-
-  /** EOPNOTSUPP until this host can reach others. */
-  public Replicator keeper() {
-    Replicator keeper = copies;
-    if (keeper == null) {
-      throw new FsException(Errno.EOPNOTSUPP, "this host cannot make copies");
-    }
-    return keeper;
+    return region != null && region.changes().order() != null;
   }
 
   @Override
   public void keepCopies(InodeId inode, NodeId home, int wanted) {
-    keeper().keep(inode, wanted);
+    Replication now = replication;
+    if (now == null) {
+      throw new FsException(Errno.EOPNOTSUPP, "this host cannot make copies");
+    }
+    now.keep(inode, wanted);
   }
 
   @Override
   public void replaceLost(InodeId inode, NodeId copy) {
-    Replicator keeper = copies;
-    if (keeper != null) {
-      keeper.succession().replaceLost(inode);
+    Replication now = replication;
+    if (now != null) {
+      now.replaceLost(inode);
     }
   }
 
-  /** Whether this host has no bytes of a region of which it should be the home. */
-  public boolean isMissing(InodeId inode) {
-    synchronized (held) {
-      if (held.has(inode)) {
-        keeper().succession().expect(inode);
-        return false;
-      }
-      return !held.isReplacingHome(inode) && findOrNull(inode) == null;
-    }
-  }
-
-  /** Compares a part of a region with its copies. */
-  public CopiesChecked compareCopies(InodeId inode, long from) {
-    Replicator keeper = copies;
-    return keeper == null ? CopiesChecked.getDefaultInstance() : keeper.compare(inode, from);
-  }
-
-  /** Begins a copy of another home's region. What this host had of the file does not count. */
-  public void makeCopy(InodeId inode, long number, NodeId home) {
+  /**
+   * Begins an empty backup, and drops what this host had of the file.
+   *
+   * @param stale the region that the caller has found to be out of date; null: there was none
+   */
+  public void makeBackup(InodeId inode, long number, NodeId primary, @Nullable LentRegion stale) {
     checkInode(inode);
     if (closed || number == 0) {
       throw new FsException(Errno.EIO, "no copy can be made now");
@@ -468,53 +443,50 @@ public final class LentMemory implements Regions {
     if (draining) {
       throw new FsException(Errno.ENOSPC, "the other host is being drained");
     }
-    if (held.isOfAnother(inode, home)
-        || held.isReplacingHome(inode)
-        || regions.containsKey(inode)) {
-      keeper().requireHome(inode, home);
-    }
     synchronized (held) {
-      LentRegion former = regions.get(inode);
-      if (former != null) {
-        abandon(inode, former);
+      if (stale != null) {
+        abandon(inode, stale, NotPrimaryException.UNKNOWN);
       }
-      held.make(inode, number, home);
-    }
-    keeper().start();
-  }
-
-  /**
-   * Makes a region of the copy that this host has of it, because this host is the home now.
-   *
-   * @param equal as in {@code InheritedBackups#add}
-   * @return false if there is no copy
-   */
-  public boolean replaceHome(Attributes file, boolean equal) {
-    InodeId inode = file.inode();
-    LentRegion region = held.replaceHome(inode, host);
-    try {
-      if (region != null) {
-        region.lentSlot().noEarlierThan(file.ctime());
-        Replicator.logged(region.shape()::trim);
-        keeper().inherit(region, file, equal, () -> regions.put(inode, region));
+      if (regions.containsKey(inode)) {
+        throw new FsException(Errno.EAGAIN, "this host has just got a part of file " + inode);
       }
-      return region != null;
-    } finally {
-      held.replacesNoHome(inode); // any more
+      held.make(inode, number, primary);
     }
   }
 
-  /** Keeps a region as a copy, because a host that had a copy is the home now. */
-  public void keepAsCopy(InodeId inode, LentRegion region) {
-    synchronized (held) {
-      remove(inode, region, false, () -> held.keep(region));
-    }
+  /** As {@link BackupReplicas#promote}. */
+  public @Nullable LentRegion promote(InodeId inode, BackupReplicas.Held seen) {
+    return held.promote(
+        inode,
+        seen,
+        host,
+        region -> {
+          regions.put(inode, region);
+          departures.remove(inode);
+          host.allowances().promoted(region.lentSlot());
+        });
   }
 
-  /** Frees a region that has another home now. Its copies belong to that home. */
-  public void abandon(InodeId inode, LentRegion region) {
+  /** Keeps a region as a backup, because this version of the layout has promoted another host. */
+  public void demote(InodeId inode, LentRegion region, long version) {
+    depart(inode, region, version, () -> held.keep(region));
+  }
+
+  /** Frees a region that has another primary since this version. Its backups belong to that. */
+  public void abandon(InodeId inode, LentRegion region, long version) {
+    depart(inode, region, version, () -> region.drop(slots, false));
+  }
+
+  private void depart(InodeId inode, LentRegion region, long version, Runnable end) {
     synchronized (held) {
-      remove(inode, region, false, () -> region.drop(slots, false));
+      region.leftInVersion(version);
+      synchronized (departures) {
+        departures.put(inode, version);
+        if (departures.size() > MOST_DEPARTURES) {
+          departures.remove(departures.keySet().iterator().next());
+        }
+      }
+      remove(inode, region, false, end);
     }
   }
 
@@ -528,9 +500,9 @@ public final class LentMemory implements Regions {
 
   private void drop(InodeId inode, boolean open) {
     held.drop(inode);
-    Replicator keeper = copies;
-    if (keeper != null) {
-      keeper.inventory().forget(inode);
+    Replication now = replication;
+    if (now != null) {
+      now.deleted(inode);
     }
     LentRegion region = regions.get(inode);
     if (region != null) {
@@ -539,17 +511,17 @@ public final class LentMemory implements Regions {
   }
 
   /**
-   * @param deleted as in {@link PrimaryReplica#close}
+   * @param deleted as in {@link ChangeOrder#regionRemoved}
    * @param end ends the region, unless another thread has removed it
    */
   private void remove(InodeId inode, LentRegion region, boolean deleted, Runnable end) {
     if (regions.remove(inode, region)) {
-      PrimaryReplica copied = region.changes().copies();
-      if (copied != null) {
-        keeper().dropped(copied, deleted);
+      ChangeOrder order = region.changes().order();
+      if (order != null) {
+        order.regionRemoved(deleted);
       }
       end.run();
-      region.changes().copies(null); // who has it open now hears that it is gone
+      region.changes().order(null); // who has it open now hears that it is gone
       host.allowances().forget(inode);
     }
   }

@@ -50,7 +50,7 @@ public final class LentRegion {
   private final RegionShape shape;
   private final LentWords words;
   private final PassthroughTracker kernelUse;
-  private final RegionTransit transit;
+  private final RegionRole role;
   private final RegionChanges changes;
   private final RegionReaders readers = new RegionReaders();
 
@@ -72,13 +72,13 @@ public final class LentRegion {
     this.slot = slot;
     this.host = host;
     this.memory = new RegionMemory(inode, slot, host);
-    this.lock = new RegionLock(inode, memory);
+    this.lock = new RegionLock(inode, memory, Role.foundIn(slot.state()));
     this.lentSlot = new LentSlot(slot, lock, host, clock);
     this.overwrites = new LocalPageWriter(slot, memory, lock, lentSlot);
     this.shape = new RegionShape(slot, memory, lock, lentSlot);
     this.words = new LentWords(slot, memory, lock, lentSlot, host);
     this.kernelUse = new PassthroughTracker(slot, memory, lock, lentSlot, shape, clock);
-    this.transit = new RegionTransit(slot, memory, lock, lentSlot);
+    this.role = new RegionRole(slot, memory, lock, lentSlot);
   }
 
   /** The way to change the region for everybody but {@code PrimaryReplica}. */
@@ -118,7 +118,7 @@ public final class LentRegion {
   }
 
   /** Atomic changes of single words. */
-  LentWords words() {
+  public LentWords words() {
     return words;
   }
 
@@ -269,14 +269,6 @@ public final class LentRegion {
   public void reserve(long offset, long length) {
     lockToStore(offset, length);
     lock.unlockShared();
-  }
-
-  /**
-   * The mapped chunk that contains an offset, in use until the caller releases it. For the thread
-   * that takes over the region: nobody else can free the memory then.
-   */
-  public MappedChunk chunkAt(long offset) {
-    return memory.use(MappedChunk.indexOf(offset));
   }
 
   /** The first byte at or after an offset that is in memory; −1 if there is none. */
@@ -487,9 +479,13 @@ public final class LentRegion {
     return memory.pinnedBytes();
   }
 
-  /** What a move to another home does with this region. */
-  public RegionTransit transit() {
-    return transit;
+  public RegionRole role() {
+    return role;
+  }
+
+  /** Who uses the region after it is gone hears this version. */
+  void leftInVersion(long version) {
+    lock.leftInVersion(version);
   }
 
   /**
@@ -518,7 +514,7 @@ public final class LentRegion {
       if (lived) {
         memory.closeExposures(0, Long.MAX_VALUE);
         memory.unmap();
-        memory.recount(0);
+        memory.handOn();
       }
     } finally {
       lock.unlockExclusive();

@@ -156,7 +156,7 @@ public final class LentSlot {
   }
 
   /** Does nothing if the region is gone. */
-  void noEarlierThan(Instant time) {
+  public void noEarlierThan(Instant time) {
     if (lock.sharedIfAlive()) {
       try {
         slot.noEarlierThan(time);

@@ -12,7 +12,7 @@ import io.regionfs.verbs.Atomics;
  * hosts may change the same words with their device. So the home uses its processor only if the
  * atomics of the device agree with it.
  */
-final class LentWords {
+public final class LentWords {
   private final RegionSlot slot;
   private final RegionMemory memory;
   private final RegionLock lock;
@@ -37,7 +37,7 @@ final class LentWords {
    *
    * @throws FsException EINVAL if the offset is not aligned, ENXIO if it is not within the region
    */
-  long change(ChangeWord ask) {
+  public long change(ChangeWord ask) {
     if (ask.getOffset() < 0 || ask.getOffset() % Long.BYTES != 0) {
       throw new FsException(Errno.EINVAL, "no aligned offset: " + ask.getOffset());
     }

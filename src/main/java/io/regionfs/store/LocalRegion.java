@@ -11,6 +11,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import java.time.Instant;
 import java.util.function.Supplier;
@@ -79,7 +80,7 @@ public final class LocalRegion implements Region {
     boolean[] done = {false};
     while (!done[0]) {
       region.changes().requireHome();
-      region.changes().endExclusiveWrites();
+      region.changes().admitReader(NodeId.NONE);
       region.read(
           offset,
           length,

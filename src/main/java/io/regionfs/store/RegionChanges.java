@@ -1,21 +1,16 @@
 package io.regionfs.store;
 
 import io.regionfs.data.PageRuns;
-import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.ChangeWord;
-import io.regionfs.proto.WriteLeaseEnd;
-import io.regionfs.replication.PrimaryReplica;
-import io.regionfs.replication.WriteLeaseHolder;
 import java.time.Instant;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Everything that changes a region at its home. If other hosts have copies of the region, {@link
- * PrimaryReplica} changes these too.
+ * ChangeOrder} changes these too.
  */
 public final class RegionChanges {
   private final LentRegion region;
@@ -26,7 +21,7 @@ public final class RegionChanges {
   private final boolean isCopy;
 
   /** Null: no other host has a copy. */
-  private volatile @Nullable PrimaryReplica copies;
+  private volatile @Nullable ChangeOrder order;
 
   RegionChanges(LentRegion region, KnownAppends appends, boolean isCopy) {
     this.region = region;
@@ -34,24 +29,16 @@ public final class RegionChanges {
     this.isCopy = isCopy;
   }
 
-  public @Nullable PrimaryReplica copies() {
-    return copies;
+  public @Nullable ChangeOrder order() {
+    return order;
   }
 
-  public void copies(@Nullable PrimaryReplica now) {
-    copies = now;
-  }
-
-  /**
-   * Notes whether the region should have copies, also for the next process. If it should, its file
-   * is not given to the kernel.
-   */
-  public void wantCopies(boolean now) {
-    region.transit().wantCopies(now);
+  public void order(@Nullable ChangeOrder now) {
+    order = now;
   }
 
   boolean areCopiesWanted() {
-    return copies != null || region.slot().wantsCopies();
+    return order != null || region.slot().wantsCopies();
   }
 
   /**
@@ -60,7 +47,7 @@ public final class RegionChanges {
    * @throws FsException EAGAIN if another host may be the region's home by now
    */
   public void requireHome() {
-    PrimaryReplica at = copies;
+    ChangeOrder at = order;
     if (at != null) {
       at.requireHome();
     }
@@ -71,15 +58,15 @@ public final class RegionChanges {
    * under the region's lock.
    */
   boolean mayBeRead() {
-    PrimaryReplica at = copies;
-    return at == null || (at.isHome() && !at.writer().isExclusive());
+    ChangeOrder at = order;
+    return at == null || (at.isHome() && !at.isAheadOfBackups());
   }
 
-  /** Ends an exclusive write lease, so that programs of this host may read. */
-  void endExclusiveWrites() {
-    PrimaryReplica at = copies;
+  /** As {@link ChangeOrder#admitReader}. */
+  void admitReader(NodeId reader) {
+    ChangeOrder at = order;
     if (at != null) {
-      at.writer().endExclusive();
+      at.admitReader(reader);
     }
   }
 
@@ -89,18 +76,11 @@ public final class RegionChanges {
    */
   public void exposedTo(NodeId host) {
     region.readers().add(host);
-    if (!isLentTo(host)) {
-      endExclusiveWrites();
-    }
-  }
-
-  private boolean isLentTo(NodeId host) {
-    PrimaryReplica at = copies;
-    return at != null && at.writer().isLentTo(host);
+    admitReader(host);
   }
 
   public void write(long offset, long length, MemoryBytes.Source source) {
-    PrimaryReplica at = copies;
+    ChangeOrder at = order;
     if (at == null) {
       region.write(offset, length, source);
     } else {
@@ -115,7 +95,7 @@ public final class RegionChanges {
    *     int, long)}
    */
   public long append(long length, MemoryBytes.Source source, long id) {
-    PrimaryReplica at = copies;
+    ChangeOrder at = order;
     if (at != null) {
       return at.append(length, source, id);
     }
@@ -141,7 +121,7 @@ public final class RegionChanges {
   }
 
   public void overwrite(long offset, PageRuns runs, long address) {
-    PrimaryReplica at = copies;
+    ChangeOrder at = order;
     if (at == null) {
       region.overwrites().overwrite(offset, runs, address);
     } else {
@@ -150,7 +130,7 @@ public final class RegionChanges {
   }
 
   public void truncate(long size) {
-    PrimaryReplica at = copies;
+    ChangeOrder at = order;
     if (at == null) {
       region.shape().truncate(size);
     } else {
@@ -160,14 +140,16 @@ public final class RegionChanges {
 
   /** Makes the size at least {@code size}. */
   public void extend(long size) {
-    if (copies != null) {
-      throw new FsException(Errno.EOPNOTSUPP, "striped files have no copies");
+    ChangeOrder at = order;
+    if (at == null) {
+      region.shape().extend(size);
+    } else {
+      at.extend(size);
     }
-    region.shape().extend(size);
   }
 
   public void allocate(FallocateMode mode, long offset, long length) {
-    PrimaryReplica at = copies;
+    ChangeOrder at = order;
     if (at == null) {
       region.shape().allocate(mode, offset, length);
     } else {
@@ -176,7 +158,7 @@ public final class RegionChanges {
   }
 
   public void setModified(Instant mtime) {
-    PrimaryReplica at = copies;
+    ChangeOrder at = order;
     if (at == null) {
       region.lentSlot().setModified(mtime);
     } else {
@@ -184,38 +166,8 @@ public final class RegionChanges {
     }
   }
 
-  /**
-   * Lets another host write to all copies itself. Returns where they are; none if there is no lease
-   * now.
-   */
-  public WriteLeaseHolder.Grant lend(NodeId host, long lease) {
-    PrimaryReplica at = copies;
-    return at == null
-        ? WriteLeaseHolder.Grant.NONE
-        : at.writer().lend(new WriteLeaseHolder.Holder(host, lease));
-  }
-
-  /** A host returns the lease that it had from {@link #lend}. */
-  public void returned(WriteLeaseEnd end) {
-    PrimaryReplica at = copies;
-    if (at != null) {
-      at.writer().returned(end.getNumber(), end.getComplete());
-    }
-  }
-
-  /** Carries out a call that is a part of a write under a lease. ESTALE if the lease has ended. */
-  public <T> T callOfWriter(long lease, Supplier<T> call) {
-    PrimaryReplica at = copies;
-    if (at == null) {
-      throw new FsException(Errno.ESTALE, "the region has no copies any more");
-    }
-    return at.writer().call(lease, call);
-  }
-
   public long changeWord(ChangeWord ask) {
-    if (copies != null) {
-      throw new FsException(Errno.EOPNOTSUPP, "the file has copies at other hosts");
-    }
-    return region.words().change(ask);
+    ChangeOrder at = order;
+    return at == null ? region.words().change(ask) : at.changeWord(ask);
   }
 }

@@ -24,14 +24,11 @@ public final class RegionLock {
    */
   private volatile boolean gone;
 
-  /** What is refused while the region moves. Changes under the exclusive lock. */
-  private volatile Refusing refusing = Refusing.NOTHING;
+  /** The version of the layout that took the region from this host, once it is gone. */
+  private volatile long leftInVersion = NotPrimaryException.UNKNOWN;
 
-  /** {@link System#nanoTime} until which writes are refused, unless the new home asks again. */
-  private volatile long refusedUntil;
-
-  /** The thread that copies the region to this home; everything is refused to all others. */
-  private volatile @Nullable Thread copying;
+  /** Changed by {@link RegionRole}. */
+  private volatile Role role;
 
   /**
    * Whether this thread may change a region of which other hosts have copies. Null: there are none.
@@ -39,13 +36,8 @@ public final class RegionLock {
    */
   private volatile @Nullable BooleanSupplier mayChange;
 
-  private enum Refusing {
-    NOTHING,
-    WRITES,
-    EVERYTHING
-  }
-
-  RegionLock(InodeId inode, RegionMemory memory) {
+  RegionLock(InodeId inode, RegionMemory memory, Role role) {
+    this.role = role;
     this.inode = inode;
     this.memory = memory;
   }
@@ -163,9 +155,7 @@ public final class RegionLock {
    */
   public boolean refusesWrites() {
     BooleanSupplier allowed = mayChange;
-    return refusesEverything()
-        || (refusing == Refusing.WRITES && System.nanoTime() - refusedUntil < 0)
-        || (allowed != null && !allowed.getAsBoolean());
+    return refusesEverything() || (allowed != null && !allowed.getAsBoolean());
   }
 
   /**
@@ -178,36 +168,21 @@ public final class RegionLock {
     mayChange = allowed;
   }
 
-  /** Whether only some threads may change the region; see {@link #allowChanges}. */
-  boolean limitsChanges() {
-    return mayChange != null;
-  }
-
-  /** Whether nothing may be touched, because the region is moving at this moment. */
+  /** Whether nothing may be touched, because another host may be the primary. */
   boolean refusesEverything() {
-    return refusing == Refusing.EVERYTHING && !Thread.currentThread().equals(copying);
+    return role == Role.UNDECIDED;
   }
 
-  /** Refuses writes for some time. The caller holds the exclusive lock. */
-  void refuseWrites(long nanos) {
-    refusedUntil = System.nanoTime() + nanos;
-    refusing = Refusing.WRITES;
+  Role role() {
+    return role;
   }
 
-  /**
-   * Refuses all operations until {@link #refuseNothing}. The caller holds the exclusive lock, or
-   * nobody else knows the region yet.
-   *
-   * @param except the only thread to which nothing is refused; null: none
-   */
-  void refuseEverything(@Nullable Thread except) {
-    copying = except;
-    refusing = Refusing.EVERYTHING;
+  void role(Role now) {
+    role = now;
   }
 
-  /** Needs no lock. */
-  void refuseNothing() {
-    refusing = Refusing.NOTHING;
+  void leftInVersion(long version) {
+    leftInVersion = version;
   }
 
   private FsException isMoving() {
@@ -240,6 +215,6 @@ public final class RegionLock {
   }
 
   private FsException isGone() {
-    return new NotPrimaryException(inode, NotPrimaryException.UNKNOWN);
+    return new NotPrimaryException(inode, leftInVersion);
   }
 }

@@ -68,6 +68,12 @@ public final class RegionMemory {
     loaded = false;
   }
 
+  /** Leaves the memory to an object that will {@link #recover} it, and count it again. */
+  void handOn() {
+    host.budget().count(-countedBytes);
+    countedBytes = 0;
+  }
+
   /**
    * Whether the set of pages is known. It is not known between {@link #recover} or {@link
    * #loadLater} and {@link #load}.

@@ -92,7 +92,7 @@ public final class RegionShape {
   }
 
   /** Makes the size at least {@code size}. */
-  void extend(long size) {
+  public void extend(long size) {
     lock.exclusiveToWrite();
     try {
       PassthroughMode direct = lentSlot.direct();

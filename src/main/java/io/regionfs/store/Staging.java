@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
+import io.regionfs.proto.Staged;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.RegisteredMemory;
@@ -34,7 +35,16 @@ public final class Staging implements AutoCloseable {
   private static final long HELD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   /** Memory that another host has taken, and the token by which that host names it. */
-  public record Stage(long token, RegisteredMemory memory, long sinceNanos) {}
+  public record Stage(long token, RegisteredMemory memory, long sinceNanos) {
+    /** Where another host reaches it. */
+    public Staged place() {
+      return Staged.newBuilder()
+          .setToken(token)
+          .setAddress(memory.remoteAddress())
+          .setKey(memory.remoteKey())
+          .build();
+    }
+  }
 
   private final Fabric fabric;
   private final Access access;

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.FileLayouts;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
-import io.regionfs.model.Copies;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
@@ -14,6 +14,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.model.StaleLayoutException;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyReport;
 import io.regionfs.proto.FileGroups;
@@ -25,7 +26,6 @@ import io.regionfs.proto.Request;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.replication.FileHomes;
-import io.regionfs.replication.RegionMoves;
 import io.regionfs.replication.Replicator;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcServer;
@@ -45,10 +45,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -108,7 +107,7 @@ final class MovingHomes implements AutoCloseable {
     private final HoldableFabric fabric;
     private LentMemory memory;
     private RemoteRegions remote;
-    private RegionMoves moves;
+
     private HomeHandler handler;
     private RpcServer server;
     private FabricListener listener;
@@ -138,9 +137,8 @@ final class MovingHomes implements AutoCloseable {
       FileHomes service = new Service(id);
       copies = new RemoteRegions(metadata(), fabric, transport, COPY_OPTIONS);
       keeper = new Replicator(memory, copies, service);
-      memory.settleMoves(service);
-      moves = new RegionMoves(memory, remote, service);
-      handler = new HomeHandler(memory, remote, moves, leases);
+      keeper.recover();
+      handler = new HomeHandler(memory, remote, keeper, leases);
       server = transport.serve(new InetSocketAddress(LOOPBACK, 0), handler);
       alive = true;
       keeper.inventory().take();
@@ -151,7 +149,7 @@ final class MovingHomes implements AutoCloseable {
       server.close();
       listener.close();
       handler.close();
-      moves.close();
+
       keeper.close();
       memory.close();
       copies.close();
@@ -178,38 +176,59 @@ final class MovingHomes implements AutoCloseable {
     }
 
     @Override
-    public void move(InodeId file, Instant ctime, NodeId to) {
-      FsException fails = failure;
-      failure = null;
-      if (fails == null || carriedOut) {
-        files.compute(
-            file,
-            (inode, now) -> {
-              if (now == null || !now.ctime().equals(ctime) || !now.home().equals(self)) {
-                throw new FsException(Errno.ESTALE, "the file has changed");
-              }
-              List<NodeId> hosts = new ArrayList<>(now.copies().hosts());
-              if (hosts.remove(to)) {
-                hosts.add(self);
-              }
-              return file(inode, to, now.ctime(), new Copies(now.copies().wanted(), hosts));
-            });
-      }
+    public Attributes changeLayout(InodeId file, Layout next, boolean lost) {
+      Layout seen = attributes(file).layout();
+      boolean promotes =
+          seen.version() == next.version() && !seen.primaries().equals(next.primaries());
+      FsException fails = promotes ? failure : null;
       if (fails != null) {
+        failure = null;
+        if (carriedOut || next.primaries().contains(self)) {
+          var unused = change(file, next, lost);
+        }
         throw fails;
       }
+      return change(file, next, lost);
     }
 
-    @Override
-    public Attributes touch(InodeId file) {
+    private Attributes change(InodeId file, Layout next, boolean lost) {
       return files.compute(
           file,
-          (inode, now) ->
-              file(
-                  inode,
-                  now == null ? ONE : now.home(),
-                  now == null ? Instant.EPOCH : now.ctime().plusNanos(1),
-                  now == null ? Copies.NONE : now.copies()));
+          (inode, now) -> {
+            Layout before = Objects.requireNonNull(now).layout();
+            if (before.version() != next.version()) {
+              throw new StaleLayoutException("the layout has changed", before);
+            }
+            for (int i = 0; i < Math.min(before.parts().size(), next.parts().size()); i++) {
+              check(before.part(i), next.part(i), lost);
+            }
+            return file(inode, next.withVersion(next.version() + 1));
+          });
+    }
+
+    private void check(ReplicaSet before, ReplicaSet next, boolean lost) {
+      if (before.primary().equals(self)) {
+        fewestCopies.accumulateAndGet(next.inSync().size(), Math::min);
+      }
+      if (before.equals(next)) {
+        return;
+      }
+      assertThat(before.upToDate()).contains(next.primary());
+      if (before.primary().equals(self)) {
+        if (!next.hosts().stream()
+            .allMatch(
+                host ->
+                    before.upToDate().contains(host)
+                        || before.syncing().contains(host)
+                        || isAlive(host))) {
+          throw new FsException(Errno.ENXIO, "a new host is away");
+        }
+        return;
+      }
+      assertThat(next.primary()).isEqualTo(self);
+      if (isAlive(before.primary()) && !lost) {
+        throw new FsException(Errno.EBUSY, "the primary is at work");
+      }
     }
 
     @Override
@@ -217,15 +236,10 @@ final class MovingHomes implements AutoCloseable {
       long last = files.keySet().stream().mapToLong(InodeId::value).max().orElse(0);
       FileGroups.Builder page = FileGroups.newBuilder().setLastInode(last);
       for (Attributes file : files.values()) {
-        List<NodeId> copies = file.copies().hosts();
-        if (file.home().equals(self) || copies.contains(self)) {
+        if (file.layout().partOf(self) >= 0) {
           page.addGroupsBuilder()
               .addInodes(file.inode().value())
-              .getLayoutBuilder()
-              .setHome(file.home().value())
-              .addAllCopies(copies.stream().map(NodeId::value).toList())
-              .setReplicas(file.copies().wanted())
-              .setUnreported(true);
+              .setLayout(FileLayouts.message(file.layout(), true));
         }
       }
       return page.build();
@@ -243,111 +257,38 @@ final class MovingHomes implements AutoCloseable {
     }
 
     @Override
-    public void setCopies(InodeId file, List<NodeId> hosts) {
-      files.compute(
-          file,
-          (inode, now) -> {
-            if (now == null || !now.home().equals(self)) {
-              throw new FsException(Errno.ESTALE, "the file has another home");
-            }
-            fewestCopies.accumulateAndGet(hosts.size(), Math::min);
-            return file(inode, self, now.ctime(), new Copies(now.copies().wanted(), hosts));
-          });
+    public ClusterNode node(NodeId node) {
+      return MovingHomes.node(home(node));
     }
 
     @Override
-    public Attributes takeHome(InodeId file, NodeId from, boolean lost) {
-      Attributes taken = take(file, from, lost);
-      FsException fails = failure;
-      failure = null;
-      if (fails != null) {
-        throw fails;
-      }
-      return taken;
-    }
-
-    private Attributes take(InodeId file, NodeId from, boolean lost) {
-      return files.compute(
-          file,
-          (inode, now) -> {
-            if (now == null
-                || !now.home().equals(from)
-                || !now.copies().hosts().contains(self)
-                || (home(from).alive && !lost)) {
-              throw new FsException(Errno.ESTALE, "the copy is old, or the home alive");
-            }
-            List<NodeId> hosts = new ArrayList<>(now.copies().hosts());
-            hosts.remove(self);
-            return file(inode, self, now.ctime(), new Copies(now.copies().wanted(), hosts));
-          });
-    }
-
-    @Override
-    public @Nullable NodeId placeForCopy(long bytes, Set<NodeId> except) {
-      return homes.values().stream()
-          .filter(home -> home.alive && !home.id.equals(self) && !except.contains(home.id))
-          .map(home -> home.id)
-          .findAny()
-          .orElse(null);
+    public List<ClusterNode> recentNodes() {
+      return homes.values().stream().filter(home -> home.alive).map(MovingHomes::node).toList();
     }
   }
 
   /** A file that is being written, so that only its home knows its size. */
-  static Attributes file(InodeId inode, NodeId home, Instant ctime, Copies copies) {
+  static Attributes file(InodeId inode, Layout layout) {
+    Instant time = Instant.EPOCH;
     return new Attributes(
-        inode,
-        FileType.FILE,
-        0644,
-        0,
-        0,
-        1,
-        0,
-        0,
-        ctime,
-        ctime,
-        ctime,
-        ctime,
-        true,
-        false,
-        0,
-        new Layout(
-            0, 0, List.of(new ReplicaSet(home, copies.hosts(), List.of(), copies.wanted()))));
+        inode, FileType.FILE, 0644, 0, 0, 1, 0, 0, time, time, time, time, true, false, 0, layout);
   }
 
   /** Tells the service of a file whose regions the caller makes. */
   void declare(InodeId inode, Layout layout) {
-    Instant time = Instant.EPOCH;
-    files.put(
-        inode,
-        new Attributes(
-            inode,
-            FileType.FILE,
-            0644,
-            0,
-            0,
-            1,
-            0,
-            0,
-            time,
-            time,
-            time,
-            time,
-            true,
-            false,
-            0,
-            layout));
+    files.put(inode, file(inode, layout));
   }
 
   /** Makes a region with copies. */
   void make(InodeId inode, int wanted) {
-    files.put(inode, file(inode, ONE, Instant.EPOCH, new Copies(wanted, List.of())));
+    files.put(inode, file(inode, Layout.plain(ONE).withWanted(wanted)));
     Regions regions = regionsAt(ONE);
     regions.open(inode, ONE, true).close();
     regions.keepCopies(inode, ONE, wanted);
   }
 
   Attributes attributes(InodeId inode) {
-    return files.computeIfAbsent(inode, id -> file(id, ONE, Instant.EPOCH, Copies.NONE));
+    return files.computeIfAbsent(inode, id -> file(id, Layout.plain(ONE)));
   }
 
   /**
@@ -385,8 +326,8 @@ final class MovingHomes implements AutoCloseable {
         home.server.address(),
         home.listener.address(),
         home.alive,
-        0,
-        0,
+        64 << 20,
+        home.memory.status().allocatedBytes(),
         0,
         "soft (test)",
         false,
@@ -469,8 +410,8 @@ final class MovingHomes implements AutoCloseable {
     HomeCall call = HomeCall.newBuilder().setInode(inode.value()).setCheckCopies(0).build();
     while (true) {
       Attributes file = attributes(inode);
-      int wanted = file.copies().wanted() - 1;
-      if (file.copies().hosts().size() == wanted && isFilled(file)) {
+      int wanted = file.layout().wanted() - 1;
+      if (file.layout().part(0).inSync().size() == wanted && isFilled(file)) {
         assertThat(call(file.home(), call).getCopiesChecked())
             .isEqualTo(CopiesChecked.newBuilder().setComplete(wanted).build());
         return;
@@ -489,13 +430,17 @@ final class MovingHomes implements AutoCloseable {
         && call(file.home(), call).getReport().getCopiesList().stream()
                 .filter(CopyReport::getComplete)
                 .count()
-            == file.copies().wanted() - 1;
+            == file.layout().wanted() - 1;
   }
 
   HomeReply call(NodeId host, HomeCall call) throws Exception {
+    return reply(host, call).getHome();
+  }
+
+  Reply reply(NodeId host, HomeCall call) throws Exception {
     try (RpcClient client = transport.client(home(host).server.address())) {
       Request request = Request.newBuilder().setClientId(1).setHome(call).build();
-      return client.call(request, Duration.ofMinutes(1)).getHome();
+      return client.call(request, Duration.ofMinutes(1));
     }
   }
 
@@ -541,7 +486,8 @@ final class MovingHomes implements AutoCloseable {
   void want(InodeId inode, int wanted) {
     files.computeIfPresent(
         inode,
-        (id, now) -> file(id, now.home(), now.ctime(), new Copies(wanted, now.copies().hosts())));
+        (id, now) ->
+            file(id, now.layout().withWanted(wanted).withVersion(now.layout().version() + 1)));
   }
 
   /** How many calls of a kind a home has had. */

@@ -3,8 +3,8 @@ package io.regionfs.data;
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
-import io.regionfs.model.Copies;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
@@ -21,7 +21,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -136,7 +135,7 @@ public final class RemoteHost implements AutoCloseable {
             new Class<?>[] {Metadata.class},
             (proxy, method, arguments) -> {
               if (method.getName().equals("attributes")) {
-                return MovingHomes.file((InodeId) arguments[0], id, Instant.EPOCH, Copies.NONE);
+                return MovingHomes.file((InodeId) arguments[0], Layout.plain(id));
               }
               if (!method.getName().equals("node")) {
                 throw new UnsupportedOperationException(method.getName());

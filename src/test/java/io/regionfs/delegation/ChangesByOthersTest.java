@@ -3,14 +3,15 @@ package io.regionfs.delegation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.delegation.DelegatingCluster.Node;
-import io.regionfs.model.Attributes;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.RegionStat;
+import io.regionfs.model.ReplicaSet;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.List;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,7 +21,7 @@ class ChangesByOthersTest {
   private final DelegatingCluster cluster;
   private final Node holder;
   private final Node other;
-  private final Attributes made;
+
   private final InodeId file;
 
   ChangesByOthersTest(@TempDir Path journals) throws IOException {
@@ -28,10 +29,16 @@ class ChangesByOthersTest {
     holder = cluster.node("a", true);
     other = cluster.node("b", true);
     InodeId directory = holder.create(InodeId.ROOT, "d", FileType.DIRECTORY).inode();
-    made = holder.create(directory, "f", FileType.FILE);
-    file = made.inode();
+    file = holder.create(directory, "f", FileType.FILE).inode();
     holder.metadata.sync();
     assertThat(holder.holds(file)).isTrue();
+  }
+
+  /** Changes the layout in the name of the holder, which is the primary. */
+  private void change(Node sender, UnaryOperator<ReplicaSet> change) {
+    Layout now = sender.metadata.attributes(file).layout();
+    sender.metadata.changeLayout(
+        file, now.withPart(0, change.apply(now.part(0))), holder.id(), false);
   }
 
   @AfterEach
@@ -41,21 +48,24 @@ class ChangesByOthersTest {
 
   @Test
   void theHolderKnowsTheNewHomeAfterItsOwnMove() {
-    holder.metadata.move(file, made.ctime(), holder.id(), other.id());
+    change(holder, part -> part.withInSync(other.id()));
+    change(holder, part -> part.promote(other.id()));
     assertThat(holder.metadata.attributes(file).home()).isEqualTo(other.id());
   }
 
   @Test
   void theHolderKnowsTheNewHomeAfterAnotherNodesMove() {
-    other.metadata.move(file, made.ctime(), holder.id(), other.id());
+    change(other, part -> part.withInSync(other.id()));
+    change(other, part -> part.promote(other.id()));
     assertThat(holder.metadata.attributes(file).home()).isEqualTo(other.id());
   }
 
   @Test
   void theHolderKnowsOfCopiesAndOfAFailover() {
-    other.metadata.setCopies(file, holder.id(), List.of(other.id()));
+    change(other, part -> part.withInSync(other.id()));
     assertThat(holder.metadata.attributes(file).copies().hosts()).containsExactly(other.id());
-    other.metadata.takeHome(file, holder.id(), other.id(), true);
+    Layout now = other.metadata.attributes(file).layout();
+    other.metadata.changeLayout(file, now.withPart(0, ReplicaSet.of(other.id())), other.id(), true);
     assertThat(holder.metadata.attributes(file).home()).isEqualTo(other.id());
   }
 

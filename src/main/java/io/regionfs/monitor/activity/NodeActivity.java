@@ -16,6 +16,7 @@ import io.regionfs.proto.FileMemory;
 import io.regionfs.proto.FileUse;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.replication.Replicator;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
@@ -43,6 +44,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   private final FuseMount mount;
   private final MountActivity activity;
   private final LentMemory lent;
+  private final Replicator replicator;
   private final List<ByteCounts> ways;
   private final Supplier<String> trouble;
   private final ActivityLog log;
@@ -61,10 +63,15 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
    * @param trouble what is wrong with the node, for display; empty: nothing
    */
   public NodeActivity(
-      FuseMount mount, LentMemory lent, RemoteTraffic remote, Supplier<String> trouble) {
+      FuseMount mount,
+      LentMemory lent,
+      Replicator replicator,
+      RemoteTraffic remote,
+      Supplier<String> trouble) {
     this.mount = mount;
     this.activity = mount.activity();
     this.lent = lent;
+    this.replicator = replicator;
     this.ways = List.of(lent.traffic(), remote.oneSided(), remote.calls());
     this.trouble = trouble;
     this.log = new ActivityLog(counters());
@@ -127,8 +134,8 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         .setPageCacheMisses(mount.pageCache().misses())
         .setPageCacheRecalls(mount.pageCache().recalls())
         .setTrouble(trouble.get())
-        .addAllLost(lent.keeper().inventory().lost())
-        .setUncopiedFiles(lent.keeper().uncopiedRegionCount())
+        .addAllLost(replicator.inventory().lost())
+        .setUncopiedFiles(replicator.uncopiedRegionCount())
         .addAllBusiest(busiest(files))
         .addAllLargest(files == 0 ? List.of() : largest(files))
         .addAllHistory(log.history(query.getHistorySeconds(), System.nanoTime()))

@@ -1,23 +1,16 @@
-package io.regionfs.replication;
+package io.regionfs.store;
 
 import io.regionfs.data.Slot;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.model.RegionStat;
 import io.regionfs.proto.CopyAdopted;
-import io.regionfs.store.Allowances;
-import io.regionfs.store.KnownAppends;
-import io.regionfs.store.LentRegion;
-import io.regionfs.store.RegionContext;
-import io.regionfs.store.RegionSlot;
-import io.regionfs.store.SlotTable;
 import java.time.InstantSource;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,7 +26,6 @@ public final class BackupReplicas {
   private final RegionContext host;
   private final InstantSource clock;
   private final ConcurrentMap<InodeId, Held> copies = new ConcurrentHashMap<>();
-  private final Set<InodeId> replacing = ConcurrentHashMap.newKeySet();
 
   /**
    * A copy.
@@ -42,13 +34,13 @@ public final class BackupReplicas {
    *     not known
    * @param number of the copy when this home made or adopted it
    */
-  record Held(LentRegion region, NodeId home, long number) {
+  public record Held(LentRegion region, NodeId home, long number) {
     Held(LentRegion region, NodeId home) {
       this(region, home, region.slot().copyNumber());
     }
   }
 
-  public BackupReplicas(SlotTable slots, RegionContext host, InstantSource clock) {
+  BackupReplicas(SlotTable slots, RegionContext host, InstantSource clock) {
     this.slots = slots;
     this.host = host.withAllowances(new Allowances());
     this.clock = clock;
@@ -66,7 +58,7 @@ public final class BackupReplicas {
   }
 
   /** Begins an empty copy. Earlier ones of the same region are dropped. */
-  public synchronized void make(InodeId inode, long number, NodeId home) {
+  synchronized void make(InodeId inode, long number, NodeId home) {
     drop(inode);
     RegionSlot slot = slots.occupy(inode, clock.instant());
     slot.setCopyNumber(number);
@@ -115,16 +107,16 @@ public final class BackupReplicas {
   }
 
   /** Makes a copy of a region whose home this host was until now. Nobody can use the region. */
-  public synchronized void keep(LentRegion former) {
+  synchronized void keep(LentRegion former) {
     RegionSlot slot = former.slot();
     former.handOn();
     slot.setCopyNumber(0);
-    slot.setState(Slot.IS_COPY);
+    former.role().become(Role.BACKUP);
     recover(slot, former.changes().appends());
   }
 
   /** Takes over the copy of a former process. */
-  public void recover(RegionSlot slot) {
+  void recover(RegionSlot slot) {
     recover(slot, new KnownAppends());
   }
 
@@ -143,16 +135,9 @@ public final class BackupReplicas {
     }
   }
 
-  synchronized void belongsTo(InodeId inode, Held seen, NodeId home) {
+  public synchronized void belongsTo(InodeId inode, Held seen, NodeId home) {
     replacesNoHome(inode);
     copies.replace(inode, seen, new Held(seen.region, home));
-  }
-
-  synchronized void setTimes(InodeId inode, RegionStat stat) {
-    Held held = copies.get(inode);
-    if (held != null) {
-      held.region.slot().setTimes(stat);
-    }
   }
 
   public boolean has(InodeId inode) {
@@ -175,8 +160,7 @@ public final class BackupReplicas {
     }
   }
 
-  public synchronized void drop(InodeId inode) {
-    replacesNoHome(inode);
+  synchronized void drop(InodeId inode) {
     Held held = copies.remove(inode);
     if (held != null) {
       held.region.drop(slots, false);
@@ -197,46 +181,59 @@ public final class BackupReplicas {
    *
    * @return false if the copy is not what it was
    */
-  synchronized boolean replacesHome(InodeId inode, Held seen) {
+  public synchronized boolean replacesHome(InodeId inode, Held seen) {
     if (!seen.equals(copies.get(inode))) {
       return false;
     }
-    replacing.add(inode);
+    if (seen.region.role().is(Role.BACKUP)) {
+      seen.region.role().become(Role.CANDIDATE);
+    }
     return true;
   }
 
-  public void replacesNoHome(InodeId inode) {
-    replacing.remove(inode);
+  /** This host is not the primary after all. */
+  public synchronized void replacesNoHome(InodeId inode) {
+    Held held = copies.get(inode);
+    if (held != null && held.region.role().is(Role.CANDIDATE)) {
+      held.region.role().become(Role.BACKUP);
+    }
   }
 
   public boolean isReplacingHome(InodeId inode) {
-    return replacing.contains(inode);
+    Held held = copies.get(inode);
+    return held != null && held.region.role().is(Role.CANDIDATE);
   }
 
   /**
-   * Gives the memory of a copy to a region of this home. The former home cannot reach it any more.
+   * Gives the memory of a candidate to a new region, which is {@link Role#UNDECIDED}. The former
+   * primary cannot reach it any more.
    *
    * @param context of the new region
-   * @return null if there is no copy
+   * @param publish lets others find the region, before they miss the backup
+   * @return null if the backup is not what it was
    */
-  public synchronized @Nullable LentRegion replaceHome(InodeId inode, RegionContext context) {
-    Held held = copies.remove(inode);
-    if (held == null) {
+  synchronized @Nullable LentRegion promote(
+      InodeId inode, Held seen, RegionContext context, Consumer<LentRegion> publish) {
+    if (!replacesHome(inode, seen)) {
       return null;
     }
-    KnownAppends appends = held.region.changes().appends();
-    RegionSlot slot = held.region.slot();
+    KnownAppends appends = seen.region.changes().appends();
+    RegionSlot slot = seen.region.slot();
     try {
+      seen.region.shape().trim();
       synchronized (appends) {
-        held.region.handOn();
+        seen.region.handOn();
       }
       slot.shrinkTo(Long.MAX_VALUE);
       slot.setWantsCopies(true); // there is no written range
-      slot.setState(Slot.HAS_COPIES);
+      seen.region.role().become(Role.UNDECIDED);
       LentRegion region = new LentRegion(inode, slot, context, clock, appends);
       recoverMemory(region, inode);
+      publish.accept(region);
+      copies.remove(inode);
       return region;
     } catch (FsException e) {
+      seen.region.handOn();
       slot.setState(Slot.IS_COPY);
       recover(slot, appends); // tried again soon
       throw e;
@@ -244,7 +241,7 @@ public final class BackupReplicas {
   }
 
   /** Leaves the copies to the next process. */
-  public void close() {
+  void close() {
     copies.values().forEach(held -> held.region.leave());
     copies.clear();
   }

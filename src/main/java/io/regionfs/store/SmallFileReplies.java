@@ -1,4 +1,4 @@
-package io.regionfs.dataserver;
+package io.regionfs.store;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.model.FsException;
@@ -7,8 +7,6 @@ import io.regionfs.posix.Memory;
 import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.ReadFiles;
 import io.regionfs.rpc.RpcTransport;
-import io.regionfs.store.LentRegion;
-import io.regionfs.store.Staging;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
 import java.util.LinkedHashMap;
@@ -44,7 +42,7 @@ public final class SmallFileReplies implements AutoCloseable {
    * @param access the most that the caller's keys may permit
    * @param regions returns null if this host has no such region
    */
-  FileBytesList.Builder answer(
+  public FileBytesList.Builder answer(
       ReadFiles ask, Access access, Function<InodeId, @Nullable LentRegion> regions) {
     Staging stages = access == Access.READ_ONLY_HOSTS ? stagingOfReadOnlyHosts : staging;
     ask.getReleasedList().forEach(stages::release);
@@ -77,7 +75,7 @@ public final class SmallFileReplies implements AutoCloseable {
   }
 
   private static FileBytesList.Builder staged(Map<Long, byte[]> files, Staging.Stage stage) {
-    FileBytesList.Builder reply = FileBytesList.newBuilder().setStaged(HomeReplies.placeOf(stage));
+    FileBytesList.Builder reply = FileBytesList.newBuilder().setStaged(stage.place());
     long address = stage.memory().address();
     for (Map.Entry<Long, byte[]> file : files.entrySet()) {
       byte[] bytes = file.getValue();

@@ -11,7 +11,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
-import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.Append;
@@ -19,11 +18,12 @@ import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
-import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Store;
 import io.regionfs.proto.TakeWriteLease;
-import io.regionfs.replication.RegionMoves;
+import io.regionfs.proto.WriteLeaseEnd;
+import io.regionfs.replication.PrimaryReplica;
+import io.regionfs.replication.WriteLeaseHolder;
 import io.regionfs.store.AppendLock;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
@@ -34,31 +34,25 @@ import io.regionfs.store.RegionChanges;
 import io.regionfs.store.Staging;
 import io.regionfs.store.Wanted;
 import io.regionfs.verbs.Access;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Carries out the calls of other hosts. Failures are {@link FsException}. */
-final class HomeCalls {
-  private static final int MOST_REMAINING = 1000;
+/** Carries out the calls that read and change one region. Failures are {@link FsException}. */
+final class DataCalls {
+  /** A reservation of this length is only a turn to append: such appends are part of a call. */
+  private static final long TURN_BYTES = 1;
 
   private final LentMemory memory;
   private final RangeCopies copies;
-  private final @Nullable RegionMoves moves;
+
   private final @Nullable WriteLeases leases;
 
   /**
    * @param others the regions of other homes; the caller closes them
-   * @param moves null: regions stay where they are
    * @param leases that other homes have given this host; null: it takes none
    */
-  HomeCalls(
-      LentMemory memory,
-      Regions others,
-      @Nullable RegionMoves moves,
-      @Nullable WriteLeases leases) {
-    this.moves = moves;
+  DataCalls(LentMemory memory, Regions others, @Nullable WriteLeases leases) {
+
     this.leases = leases;
     this.memory = memory;
     this.copies = new RangeCopies(memory, others);
@@ -87,24 +81,13 @@ final class HomeCalls {
     return memory.hasCopies(new InodeId(call.getInode()));
   }
 
-  /** Whether a host that may not change anything may make this call. */
-  private static boolean isReading(HomeCall call) {
-    return switch (call.getCallCase()) {
-      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, FIND_MISSING -> true;
-      case EXPOSE -> !call.getExpose().getWrite();
-      default -> false;
-    };
-  }
-
   /**
    * @param caller the calling host, if it says who it is
    * @param access the most that its keys may permit
    */
   Reply answer(HomeCall call, NodeId caller, Access access) {
     boolean readOnly = access != Access.REMOTE_WRITE;
-    if (readOnly && !isReading(call)) {
-      throw new FsException(Errno.EROFS, "the calling host is a read-only host");
-    }
+
     InodeId inode = new InodeId(call.getInode());
     switch (call.getCallCase()) {
       case ATTACH -> {
@@ -116,16 +99,6 @@ final class HomeCalls {
       }
       case DROP -> {
         memory.drop(inode);
-        return HomeReplies.DONE;
-      }
-      case CHECK_ALLOWANCES -> {
-        return HomeReplies.checked(memory.checkAllowances(call.getCheckAllowances().getRepair()));
-      }
-      case FIND_MISSING -> {
-        return findMissing(call);
-      }
-      case REPORT_LOST -> {
-        memory.keeper().lostAt(new NodeId(call.getSender()), inodes(call.getReportLost()));
         return HomeReplies.DONE;
       }
       case STAT -> {
@@ -142,83 +115,29 @@ final class HomeCalls {
       }
       case TAKE_WRITE_LEASE -> {
         TakeWriteLease ask = call.getTakeWriteLease();
+        PrimaryReplica primary = PrimaryReplica.of(find(call));
         return HomeReplies.writeLease(
-            find(call).changes().lend(new NodeId(ask.getNode()), ask.getNumber()));
+            primary == null
+                ? WriteLeaseHolder.Grant.NONE
+                : primary
+                    .writer()
+                    .lend(new WriteLeaseHolder.Holder(new NodeId(ask.getNode()), ask.getNumber())));
       }
       case RETURN_WRITE_LEASE -> {
-        find(call).changes().returned(call.getReturnWriteLease());
+        PrimaryReplica primary = PrimaryReplica.of(find(call));
+        if (primary != null) {
+          WriteLeaseEnd end = call.getReturnWriteLease();
+          primary.writer().returned(end.getNumber(), end.getComplete());
+        }
         return HomeReplies.DONE;
       }
       case RECALL_WRITE_LEASE -> {
         return HomeReplies.writeLeaseEnd(leases().recall(call.getRecallWriteLease()));
       }
-      case RENUMBER_COPY -> {
-        memory.heldCopies().renumber(inode, call.getCopy(), call.getRenumberCopy());
-        return HomeReplies.DONE;
-      }
-      case ADOPT_COPY -> {
-        return adoptCopy(inode, call.getCopy(), call.getAdoptCopy());
-      }
-      case KEEP_COPIES -> {
-        memory.keepCopies(inode, NodeId.NONE, call.getKeepCopies());
-        return HomeReplies.DONE;
-      }
-      case MAKE_COPY -> {
-        memory.makeCopy(inode, call.getCopy(), new NodeId(call.getMakeCopy()));
-        return HomeReplies.DONE;
-      }
-      case CHECK_COPIES -> {
-        return HomeReplies.compared(memory.compareCopies(inode, call.getCheckCopies()));
-      }
-      case REPLACE_LOST -> {
-        memory.replaceLost(inode, NodeId.NONE);
-        return HomeReplies.DONE;
-      }
-      case DROP_COPY -> {
-        memory.heldCopies().drop(inode, call.getCopy());
-        return HomeReplies.DONE;
-      }
-      case TAKE_NO_FILES -> {
-        memory.takeNoFiles(call.getTakeNoFiles());
-        return HomeReplies.remaining(memory.someFiles(MOST_REMAINING));
-      }
-      case TAKE_OVER -> {
-        return moves().takeOver(inode, call.getTakeOver());
-      }
-      case HAND_OVER -> {
-        return moves().handOver(inode, call.getHandOver());
-      }
       default -> {
         return answer(call, inode, find(call));
       }
     }
-  }
-
-  private static List<InodeId> inodes(InodeList list) {
-    return list.getInodesList().stream().map(InodeId::new).toList();
-  }
-
-  private Reply findMissing(HomeCall call) {
-    List<Long> missing = new ArrayList<>();
-    List<Long> unusedCopies = new ArrayList<>();
-    NodeId sender = new NodeId(call.getSender());
-    for (InodeId inode : inodes(call.getFindMissing())) {
-      if (memory.isMissing(inode)) {
-        if (!(call.getMaybeUnwritten() && memory.wasNeverWritten(inode))) {
-          missing.add(inode.value());
-        }
-      } else if (!sender.equals(NodeId.NONE) && !memory.keeper().mayUseCopyAt(sender, inode)) {
-        unusedCopies.add(inode.value());
-      }
-    }
-    return HomeReplies.missing(missing, unusedCopies);
-  }
-
-  private Reply adoptCopy(InodeId inode, long number, AdoptCopy ask) {
-    OffsetChecks.checkSize(ask.getSize());
-    NodeId home = new NodeId(ask.getHome());
-    memory.keeper().requireHome(inode, home);
-    return HomeReplies.adopted(memory.heldCopies().adopt(inode, number, home, ask.getSize()));
   }
 
   /** The region, or the copy of it that the call names. */
@@ -234,13 +153,6 @@ final class HomeCalls {
       throw new FsException(Errno.EOPNOTSUPP, "this host takes no write leases");
     }
     return leases;
-  }
-
-  private RegionMoves moves() {
-    if (moves == null) {
-      throw new FsException(Errno.EOPNOTSUPP, "regions do not move here");
-    }
-    return moves;
   }
 
   private Reply answer(HomeCall call, InodeId inode, LentRegion region) {
@@ -272,9 +184,7 @@ final class HomeCalls {
         OffsetChecks.checkOffset(offset);
         return HomeReplies.offset(region.seek(offset, call.getSeek().getHole()));
       }
-      case DESCRIBE -> {
-        return HomeReplies.report(region, memory.generation());
-      }
+
       case APPEND -> {
         return append(region, call.getAppend());
       }
@@ -301,7 +211,16 @@ final class HomeCalls {
 
   private static long grow(LentRegion region, Grow ask, long writeLease) {
     Supplier<Long> grow = () -> region.lentSlot().grow(ask.getEpoch(), ask.getSize());
-    return writeLease == 0 ? grow.get() : region.changes().callOfWriter(writeLease, grow);
+    return writeLease == 0 ? grow.get() : underLease(region, writeLease, grow);
+  }
+
+  /** Carries out a call that is a part of a write under a lease. ESTALE if the lease has ended. */
+  private static <T> T underLease(LentRegion region, long lease, Supplier<T> call) {
+    PrimaryReplica primary = PrimaryReplica.of(region);
+    if (primary == null) {
+      throw new FsException(Errno.ESTALE, "the region has no copies any more");
+    }
+    return primary.writer().call(lease, call);
   }
 
   private static Reply expose(LentRegion region, HomeCall call, NodeId caller, Access access) {
@@ -309,11 +228,13 @@ final class HomeCalls {
     OffsetChecks.checkAllocation(ask.getOffset(), ask.getLength());
     region.changes().requireHome();
     if (call.getWriteLease() != 0) {
-      return region
-          .changes()
-          .callOfWriter(call.getWriteLease(), () -> exposed(region, ask, access));
+      return underLease(region, call.getWriteLease(), () -> exposed(region, ask, access));
     }
-    if (ask.getWrite() && region.changes().copies() != null) {
+    PrimaryReplica primary = PrimaryReplica.of(region);
+    if (ask.getWrite() && primary != null) {
+      if (primary.isOnlyMoving() && caller.equals(NodeId.NONE) && !ask.getForwards()) {
+        throw new FsException(Errno.EAGAIN, "the region is moving"); // the program would give up
+      }
       if (!ask.getKnowsCopies()) {
         throw new FsException(
             Errno.EOPNOTSUPP, "the file has copies: upgrade RegionFS on the calling host first");
@@ -330,7 +251,9 @@ final class HomeCalls {
   private static Reply exposed(LentRegion region, Expose ask, Access access) {
     long length = Math.min(ask.getLength(), LentRegion.MAX_EXPOSURES * MappedChunk.BYTES);
     Wanted wanted = Wanted.of(ask.getWrite(), access);
-    return HomeReplies.exposed(region, region.expose(ask.getOffset(), length, wanted));
+    LentRegion.Exposed exposed = region.expose(ask.getOffset(), length, wanted);
+    // A reader may get the key of a write lease. It must not write past the backups with it.
+    return HomeReplies.exposed(region, exposed, ask.getWrite() || region.changes().order() == null);
   }
 
   private static void allocate(LentRegion region, Allocate ask) {
@@ -439,7 +362,8 @@ final class HomeCalls {
     boolean reserved = false;
     try {
       RegionChanges changes = region.changes();
-      if (region.slot().isDirect() || changes.copies() != null || !changes.appends().isEmpty()) {
+      boolean ordered = changes.order() != null || !changes.appends().isEmpty();
+      if (region.slot().isDirect() || (ordered && length != TURN_BYTES)) {
         return HomeReplies.reserved(region, 0, 0); // nothing is to be appended one-sided
       }
       int epoch = region.slot().epoch();

@@ -1,0 +1,89 @@
+package io.regionfs.dataserver;
+
+import io.regionfs.data.OffsetChecks;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.AdoptCopy;
+import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.InodeList;
+import io.regionfs.proto.Reply;
+import io.regionfs.replication.Replicator;
+import io.regionfs.store.LentMemory;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+
+/** Carries out the calls between a primary and its backups. Failures are {@link FsException}. */
+record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
+  static boolean answers(HomeCall call) {
+    return switch (call.getCallCase()) {
+      case KEEP_COPIES,
+          MAKE_COPY,
+          ADOPT_COPY,
+          RENUMBER_COPY,
+          DROP_COPY,
+          FIND_MISSING,
+          REPORT_LOST,
+          REPLACE_LOST,
+          HAND_OVER ->
+          true;
+      default -> false;
+    };
+  }
+
+  Reply answer(HomeCall call) {
+    InodeId inode = new InodeId(call.getInode());
+    switch (call.getCallCase()) {
+      case KEEP_COPIES -> replication.get().keep(inode, call.getKeepCopies());
+      case MAKE_COPY ->
+          replication.get().makeBackup(inode, call.getCopy(), new NodeId(call.getMakeCopy()));
+      case ADOPT_COPY -> {
+        AdoptCopy ask = call.getAdoptCopy();
+        OffsetChecks.checkSize(ask.getSize());
+        return HomeReplies.adopted(
+            replication
+                .get()
+                .adoptBackup(inode, call.getCopy(), new NodeId(ask.getHome()), ask.getSize()));
+      }
+      case RENUMBER_COPY ->
+          memory.heldCopies().renumber(inode, call.getCopy(), call.getRenumberCopy());
+      case DROP_COPY -> memory.heldCopies().drop(inode, call.getCopy());
+      case FIND_MISSING -> {
+        return findMissing(call);
+      }
+      case REPORT_LOST ->
+          replication.get().lostAt(new NodeId(call.getSender()), inodes(call.getReportLost()));
+      case REPLACE_LOST -> memory.replaceLost(inode, NodeId.NONE);
+      case HAND_OVER -> {
+        return Reply.newBuilder()
+            .setHome(replication.get().migrations().handOver(inode, call.getHandOver()))
+            .build();
+      }
+      default -> throw new IllegalArgumentException(call.getCallCase().name());
+    }
+    return HomeReplies.DONE;
+  }
+
+  private static List<InodeId> inodes(InodeList list) {
+    return list.getInodesList().stream().map(InodeId::new).toList();
+  }
+
+  private Reply findMissing(HomeCall call) {
+    List<Long> missing = new ArrayList<>();
+    List<Long> unusedCopies = new ArrayList<>();
+    NodeId sender = new NodeId(call.getSender());
+    for (InodeId inode : inodes(call.getFindMissing())) {
+      if (memory.heldCopies().has(inode)) {
+        replication.get().expectedAsPrimary(inode);
+      }
+      if (!memory.hasBytesOf(inode)) {
+        if (!(call.getMaybeUnwritten() && memory.wasNeverWritten(inode))) {
+          missing.add(inode.value());
+        }
+      } else if (!sender.equals(NodeId.NONE) && !replication.get().mayUseCopyAt(sender, inode)) {
+        unusedCopies.add(inode.value());
+      }
+    }
+    return HomeReplies.missing(missing, unusedCopies);
+  }
+}

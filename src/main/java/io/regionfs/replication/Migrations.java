@@ -1,0 +1,155 @@
+package io.regionfs.replication;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Messages;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.NotPrimaryException;
+import io.regionfs.model.RegionStat;
+import io.regionfs.model.ReplicaSet;
+import io.regionfs.proto.HandOver;
+import io.regionfs.proto.HomeReply;
+import io.regionfs.proto.TakeOver;
+import io.regionfs.proto.TakeOverProgress;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentRegion;
+import io.regionfs.threads.DaemonThreads;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Both ends of moves. The host that gets a replica runs a {@link Migration}, which asks the part's
+ * primary for each step. The primary changes the layout, because only it knows when the backup is
+ * in sync and when nobody can use the region there any more.
+ */
+public final class Migrations implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Migrations.class);
+
+  /** How many regions move to this host at a time. */
+  private static final int THREADS = 2;
+
+  /** Moves whose outcome is remembered for those who ask again. */
+  private static final int MOST_REMEMBERED = 4096;
+
+  private final LentMemory memory;
+  private final Replicator replicator;
+  private final FileHomes homes;
+  private final LayoutSteps steps;
+  private final ExecutorService executor =
+      Executors.newFixedThreadPool(THREADS, DaemonThreads.numbered("region-move"));
+  private final Set<InodeId> arriving = ConcurrentHashMap.newKeySet();
+
+  @GuardedBy("this")
+  private final Map<Long, Migration> byTicket = new HashMap<>();
+
+  Migrations(LentMemory memory, Replicator replicator, FileHomes homes) {
+    this.memory = memory;
+    this.replicator = replicator;
+    this.homes = homes;
+    this.steps = new LayoutSteps(homes);
+  }
+
+  /** Starts to move a replica to this host, or says how far that is. */
+  public synchronized TakeOverProgress takeOver(InodeId inode, TakeOver ask) {
+    Migration migration = byTicket.get(ask.getTicket());
+    if (migration == null) {
+      if (byTicket.size() > MOST_REMEMBERED) {
+        byTicket.values().removeIf(one -> one.progress().getFinished());
+      }
+      Migration begun = new Migration(inode, new NodeId(ask.getFrom()), replicator);
+      byTicket.put(ask.getTicket(), begun);
+      executor.execute(() -> begun.run(arriving));
+      migration = begun;
+    }
+    migration.throttle(ask.getThrottled());
+    return migration.progress();
+  }
+
+  /** Does one step at the primary. */
+  public HomeReply handOver(InodeId inode, HandOver ask) {
+    NodeId to = new NodeId(ask.getTo());
+    HomeReply.Builder reply = HomeReply.newBuilder();
+    switch (ask.getStep()) {
+      case HAND_OVER_STEP_SYNC -> reply.setTakeOver(moving(inode).resync().fillFor(to));
+      case HAND_OVER_STEP_PROMOTE ->
+          reply.setStat(Messages.settle(inode, promote(inode, to, ask.getLayoutVersion())));
+      case HAND_OVER_STEP_DROP -> moving(inode).resync().replace(new NodeId(ask.getFrom()), to);
+      case HAND_OVER_STEP_ABORT -> replicator.abortMove(inode);
+      case HAND_OVER_STEP_UNSPECIFIED, UNRECOGNIZED -> throw tooOld(homes.node(to));
+    }
+    return reply.build();
+  }
+
+  static FsException tooOld(ClusterNode host) {
+    return new FsException(
+        Errno.EOPNOTSUPP,
+        "host " + host.name() + " moves files in an older way: upgrade RegionFS there first");
+  }
+
+  private PrimaryReplica moving(InodeId inode) {
+    Attributes file = homes.attributes(inode);
+    if (!steps.isPrimaryIn(file.layout())) {
+      throw new NotPrimaryException(inode, file.layout().version());
+    }
+    ReplicaSet part = steps.ownPart(file.layout());
+    boolean neverWritten = file.size() == 0 && !file.atHome() && part.inSync().isEmpty();
+    return replicator.forMove(
+        inode, neverWritten ? memory.findOrMake(inode) : memory.find(inode), part.wanted());
+  }
+
+  /** Makes a backup the primary, between two changes. Returns the final size and times. */
+  private RegionStat promote(InodeId inode, NodeId to, long version) {
+    PrimaryReplica primary = moving(inode);
+    LentRegion region = primary.region();
+    return primary.inOrder(
+        () -> {
+          primary.resync().requireFilledFor(to);
+          Layout expected = homes.attributes(inode).layout();
+          if (expected.version() != version) {
+            throw new FsException(Errno.ESTALE, "the file has changed meanwhile: try again");
+          }
+          RegionStat stat = region.role().suspend();
+          Layout now;
+          try {
+            now = steps.handOver(inode, expected, to);
+          } catch (FsException e) {
+            if (!(e instanceof LayoutSteps.Undecided)) { // else the next process finds out
+              region.role().resume(primary::isChangedByThisThread);
+            }
+            throw e;
+          }
+          if (now.roleOf(homes.self()) == ReplicaSet.Role.IN_SYNC) {
+            memory.demote(inode, region, now.version());
+          } else {
+            memory.abandon(inode, region, now.version());
+          }
+          LOG.debug("region {} has moved to node {}", inode, to);
+          return stat;
+        });
+  }
+
+  /** Gives up the moves to this host. */
+  @Override
+  public void close() {
+    executor.shutdownNow();
+    try {
+      if (!executor.awaitTermination(10, TimeUnit.SECONDS)) {
+        LOG.warn("a region is still being copied");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

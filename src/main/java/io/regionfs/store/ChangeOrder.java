@@ -1,0 +1,54 @@
+package io.regionfs.store;
+
+import io.regionfs.data.PageRuns;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.ChangeWord;
+import java.time.Instant;
+
+/**
+ * Makes the changes of a region that has backups, one at a time and at all its replicas. The
+ * methods that change the region are those of {@link RegionChanges}.
+ */
+public interface ChangeOrder {
+  void write(long offset, long length, MemoryBytes.Source source);
+
+  long append(long length, MemoryBytes.Source source, long id);
+
+  void overwrite(long offset, PageRuns runs, long address);
+
+  void truncate(long size);
+
+  void extend(long size);
+
+  void allocate(FallocateMode mode, long offset, long length);
+
+  void setModified(Instant mtime);
+
+  long changeWord(ChangeWord ask);
+
+  /** Whether no other host can have become the primary. */
+  boolean isHome();
+
+  /**
+   * @throws io.regionfs.model.FsException EAGAIN unless {@link #isHome}
+   */
+  void requireHome();
+
+  /** Whether this host may have bytes that a backup lacks, because of an exclusive write lease. */
+  boolean isAheadOfBackups();
+
+  /**
+   * Ends an exclusive write lease, unless the reader has it.
+   *
+   * @param reader {@link NodeId#NONE} for a program of this host
+   */
+  void admitReader(NodeId reader);
+
+  /**
+   * The region is gone from this host. Does not wait.
+   *
+   * @param deleted whether nobody needs the backups; otherwise they belong to another primary
+   */
+  void regionRemoved(boolean deleted);
+}
