@@ -6,6 +6,8 @@ import io.regionfs.data.MemoryPath;
 import io.regionfs.data.OpenMemory;
 import io.regionfs.data.RemoteMemory;
 import io.regionfs.model.FsException;
+import io.regionfs.structures.ChangePolling;
+import io.regionfs.structures.XxHash64;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.ref.Reference;

@@ -2,6 +2,11 @@ package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.FsException;
+import io.regionfs.structures.HeapAccess;
+import io.regionfs.structures.HeapLayout;
+import io.regionfs.structures.LockClock;
+import io.regionfs.structures.Steps;
 import java.io.IOException;
 
 /**
@@ -58,6 +63,8 @@ public final class RegionHeap implements AutoCloseable {
       heap.enter(program);
       opened = true;
       return new RegionHeap(heap);
+    } catch (FsException e) {
+      throw RegionException.of(e);
     } finally {
       if (!opened) {
         steps.close();
@@ -76,7 +83,11 @@ public final class RegionHeap implements AutoCloseable {
     if (bytes < 1) {
       throw new IllegalArgumentException("a block has at least one byte: " + bytes);
     }
-    return heap.allocate(bytes);
+    try {
+      return heap.allocate(bytes);
+    } catch (FsException e) {
+      throw RegionException.of(e);
+    }
   }
 
   /**
@@ -92,17 +103,29 @@ public final class RegionHeap implements AutoCloseable {
     if (pointer != ROOT && !inBlock) {
       throw new IllegalArgumentException("no place for a pointer: " + pointer);
     }
-    heap.store(pointer, block);
+    try {
+      heap.store(pointer, block);
+    } catch (FsException e) {
+      throw RegionException.of(e);
+    }
   }
 
   /** Frees a block that this program has allocated and not stored. */
   public synchronized void free(long block) throws IOException {
-    heap.free(block);
+    try {
+      heap.free(block);
+    } catch (FsException e) {
+      throw RegionException.of(e);
+    }
   }
 
   /** Frees the blocks that this program has not stored. The heap stays. */
   @Override
   public synchronized void close() throws IOException {
-    heap.close();
+    try {
+      heap.close();
+    } catch (FsException e) {
+      throw RegionException.of(e);
+    }
   }
 }

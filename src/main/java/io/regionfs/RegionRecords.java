@@ -2,6 +2,11 @@ package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.FsException;
+import io.regionfs.structures.LockClock;
+import io.regionfs.structures.RecordAccess;
+import io.regionfs.structures.RecordLayout;
+import io.regionfs.structures.Steps;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -97,6 +102,8 @@ public final class RegionRecords implements AutoCloseable {
     RecordAccess access = take();
     try {
       return access.read(at, into);
+    } catch (FsException e) {
+      throw RegionException.of(e);
     } finally {
       giveBack(access);
     }
@@ -132,6 +139,8 @@ public final class RegionRecords implements AutoCloseable {
     RecordAccess access = take();
     try {
       return access.write(at, version, from);
+    } catch (FsException e) {
+      throw RegionException.of(e);
     } finally {
       giveBack(access);
     }

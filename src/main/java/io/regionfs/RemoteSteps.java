@@ -3,7 +3,7 @@ package io.regionfs;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.MemoryBatch;
 import io.regionfs.data.RemoteMemory;
-import io.regionfs.model.FsException;
+import io.regionfs.structures.Steps;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -70,12 +70,8 @@ final class RemoteSteps implements Steps {
   @Override
   public void run() throws IOException {
     RemoteMemory unused = region.memory(); // fails if the region is closed
-    try {
-      memory.execute(batch);
-      connection = batch.connection();
-    } catch (FsException e) {
-      throw RegionException.of(e);
-    }
+    memory.execute(batch);
+    connection = batch.connection();
   }
 
   @Override

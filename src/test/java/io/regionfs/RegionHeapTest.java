@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.RegionException.Reason;
+import io.regionfs.structures.FakeMemory;
+import io.regionfs.structures.HeapAccess;
+import io.regionfs.structures.HeapLayout;
 import io.regionfs.verbs.Atomics;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -3,6 +3,10 @@ package io.regionfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.structures.FakeMemory;
+import io.regionfs.structures.RecordAccess;
+import io.regionfs.structures.RecordLayout;
+import io.regionfs.structures.XxHash64;
 import io.regionfs.verbs.Atomics;
 import java.io.IOException;
 import java.nio.ByteBuffer;

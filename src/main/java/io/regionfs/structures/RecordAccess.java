@@ -1,6 +1,7 @@
-package io.regionfs;
+package io.regionfs.structures;
 
-import io.regionfs.RegionException.Reason;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
@@ -23,9 +24,9 @@ import java.util.concurrent.TimeUnit;
  * <p>Otherwise the record is read again. The second case is that of a writer at work, or of one
  * that has crashed.
  */
-final class RecordAccess {
+public final class RecordAccess {
   /** Instead of a version: write in any case. */
-  static final long ANY = -1;
+  public static final long ANY = -1;
 
   private static final long NONE = -1;
 
@@ -37,14 +38,14 @@ final class RecordAccess {
   private final WordLock lock;
   private final LockClock clock;
 
-  RecordAccess(RecordLayout layout, Steps steps, LockClock clock) {
+  public RecordAccess(RecordLayout layout, Steps steps, LockClock clock) {
     this.layout = layout;
     this.steps = steps;
     this.lock = new WordLock(steps, clock);
     this.clock = clock;
   }
 
-  long read(long at, ByteBuffer into) throws IOException {
+  public long read(long at, ByteBuffer into) throws IOException {
     long before = NONE;
     long start = clock.nanoTime();
     while (true) {
@@ -62,7 +63,7 @@ final class RecordAccess {
       }
       before = newest;
       if (clock.nanoTime() - start > PATIENCE_NANOS) {
-        throw new RegionException(Reason.OTHER, "there is no record at " + at);
+        throw new FsException(Errno.EINVAL, "there is no record at " + at);
       }
     }
   }
@@ -106,7 +107,7 @@ final class RecordAccess {
   }
 
   /** Writes the record if it has this version. */
-  boolean write(long at, long version, ByteBuffer from) throws IOException {
+  public boolean write(long at, long version, ByteBuffer from) throws IOException {
     lock.acquire(at + RecordLayout.LOCK, reads -> reads.read(at, 0, layout.bytes()));
     // No other writer is at work, so the newest whole copy is the record.
     long current = Math.max(wholeVersion(0), wholeVersion(1));

@@ -1,4 +1,4 @@
-package io.regionfs;
+package io.regionfs.structures;
 
 /**
  * The layout of a record with two copies, of which the older one is written:
@@ -16,7 +16,7 @@ package io.regionfs;
  *
  * @param payload bytes of the record itself
  */
-record RecordLayout(int payload) {
+public record RecordLayout(int payload) {
   static final int LOCK = 0;
   private static final int COPIES = LOCK + Long.BYTES;
   static final int VERSION = 0;
@@ -24,7 +24,7 @@ record RecordLayout(int payload) {
   static final int PAYLOAD = HASH + Long.BYTES;
   private static final int MOST = 1 << 28;
 
-  RecordLayout {
+  public RecordLayout {
     if (payload < 1 || payload > MOST) {
       throw new IllegalArgumentException("a record has 1 to " + MOST + " bytes: " + payload);
     }
@@ -39,7 +39,7 @@ record RecordLayout(int payload) {
     return COPIES + (int) (version & 1) * copyBytes();
   }
 
-  int bytes() {
+  public int bytes() {
     return COPIES + 2 * copyBytes();
   }
 }

@@ -1,4 +1,4 @@
-package io.regionfs;
+package io.regionfs.structures;
 
 import java.nio.ByteBuffer;
 

@@ -1,4 +1,4 @@
-package io.regionfs;
+package io.regionfs.structures;
 
 /**
  * The layout of a heap. All numbers are little-endian words of 8 bytes.
@@ -25,11 +25,11 @@ package io.regionfs;
  *  −8  previous  the same; 0 in free lists
  * </pre>
  */
-final class HeapLayout {
+public final class HeapLayout {
   static final int MAGIC = 0;
   static final int LOCK = MAGIC + Long.BYTES;
-  static final int END = LOCK + Long.BYTES;
-  static final int ROOT = END + Long.BYTES;
+  public static final int END = LOCK + Long.BYTES;
+  public static final int ROOT = END + Long.BYTES;
   static final int LOG = 64;
   static final int FREE_LISTS = 512;
   static final int USERS = 2048;
@@ -38,27 +38,27 @@ final class HeapLayout {
   static final long MAGIC_VALUE = 0x3130_5041_4548_4652L; // "RFHEAP01"
 
   static final int USER_BYTES = 2 * Long.BYTES;
-  static final int MOST_USERS = (HEADER_BYTES - USERS) / USER_BYTES;
+  public static final int MOST_USERS = (HEADER_BYTES - USERS) / USER_BYTES;
 
-  static final int BLOCK_HEADER = 4 * Long.BYTES;
-  static final int SIZE = -BLOCK_HEADER;
-  static final int OWNER = SIZE + Long.BYTES;
-  static final int NEXT = OWNER + Long.BYTES;
-  static final int PREVIOUS = NEXT + Long.BYTES;
+  public static final int BLOCK_HEADER = 4 * Long.BYTES;
+  public static final int SIZE = -BLOCK_HEADER;
+  public static final int OWNER = SIZE + Long.BYTES;
+  public static final int NEXT = OWNER + Long.BYTES;
+  public static final int PREVIOUS = NEXT + Long.BYTES;
 
-  static final long FREE = 0;
-  static final long STORED = -1;
+  public static final long FREE = 0;
+  public static final long STORED = -1;
 
   /** All blocks begin and end at this distance after a multiple of the grain. */
   static final int GRAIN = 64;
 
-  static final long FIRST_END = HEADER_BYTES + GRAIN - BLOCK_HEADER;
+  public static final long FIRST_END = HEADER_BYTES + GRAIN - BLOCK_HEADER;
 
   private static final long MARK = 0x4252L << 48;
   private static final long SIZE_MASK = (1L << 48) - 1;
 
   /** Four size classes for each power of two. */
-  static final int CLASSES = (USERS - FREE_LISTS) / Long.BYTES;
+  public static final int CLASSES = (USERS - FREE_LISTS) / Long.BYTES;
 
   private HeapLayout() {}
 
@@ -91,15 +91,15 @@ final class HeapLayout {
     return (markedSize & ~SIZE_MASK) == MARK;
   }
 
-  static long sizeOf(long markedSize) {
+  public static long sizeOf(long markedSize) {
     return markedSize & SIZE_MASK;
   }
 
-  static int classOf(long markedSize) {
+  public static int classOf(long markedSize) {
     return classFor(sizeOf(markedSize) - BLOCK_HEADER);
   }
 
-  static int freeList(int sizeClass) {
+  public static int freeList(int sizeClass) {
     return FREE_LISTS + sizeClass * Long.BYTES;
   }
 
@@ -108,7 +108,7 @@ final class HeapLayout {
    *
    * @param user from 1
    */
-  static int userList(long user) {
+  public static int userList(long user) {
     return userName(user) + Long.BYTES;
   }
 

@@ -1,11 +1,11 @@
-package io.regionfs;
+package io.regionfs.structures;
 
 import java.security.SecureRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 /** Time and numbers for {@link WordLock}. */
-interface LockClock {
+public interface LockClock {
   long nanoTime();
 
   void pause(long nanos);

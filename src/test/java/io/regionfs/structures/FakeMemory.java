@@ -1,6 +1,7 @@
-package io.regionfs;
+package io.regionfs.structures;
 
-import io.regionfs.RegionException.Reason;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -11,17 +12,17 @@ import java.util.List;
  * A region within this process, without a network. Its programs can crash or lose their connection
  * after any number of steps, also in the middle of a write. Time passes only in pauses.
  */
-final class FakeMemory implements LockClock {
-  final ByteBuffer bytes;
+public final class FakeMemory implements LockClock {
+  public final ByteBuffer bytes;
   private long now;
   private long lastToken;
 
-  FakeMemory(int size) {
+  public FakeMemory(int size) {
     bytes = ByteBuffer.allocate(size).order(ByteOrder.LITTLE_ENDIAN);
   }
 
   /** What a crashed program throws. */
-  static final class Crash extends Error {
+  public static final class Crash extends Error {
     private static final long serialVersionUID = 1;
   }
 
@@ -41,7 +42,7 @@ final class FakeMemory implements LockClock {
   }
 
   /** One program that uses the memory. */
-  final class Program implements Steps {
+  public final class Program implements Steps {
     private final ByteBuffer own = ByteBuffer.allocate(64 << 10).order(ByteOrder.LITTLE_ENDIAN);
     private final List<Runnable> steps = new ArrayList<>();
     private long old;
@@ -50,7 +51,7 @@ final class FakeMemory implements LockClock {
     private int connection;
     private int lastConnection;
     private boolean keeps;
-    int done;
+    public int done;
 
     /**
      * From now on, the program carries out this many steps. It writes half of the next one.
@@ -58,7 +59,7 @@ final class FakeMemory implements LockClock {
      * @param disconnects whether only its connection breaks then, and a new one does not. If the
      *     next step is one of 8 bytes, it takes effect, but the program does not learn that
      */
-    void failAfter(int count, boolean disconnects) {
+    public void failAfter(int count, boolean disconnects) {
       left = count;
       onlyDisconnects = disconnects;
     }
@@ -124,7 +125,7 @@ final class FakeMemory implements LockClock {
     @Override
     public void run() throws IOException {
       if (keeps && connection != lastConnection) {
-        throw new RegionException(Reason.UNCERTAIN, "another connection");
+        throw new FsException(Errno.ECONNRESET, "another connection");
       }
       lastConnection = connection;
       for (Runnable step : steps) {
@@ -136,7 +137,7 @@ final class FakeMemory implements LockClock {
           }
           left = Integer.MAX_VALUE;
           connection++;
-          throw new RegionException(Reason.UNCERTAIN, "the connection broke");
+          throw new FsException(Errno.ECONNRESET, "the connection broke");
         }
         done++;
       }

@@ -1,15 +1,16 @@
-package io.regionfs;
+package io.regionfs.structures;
 
-import static io.regionfs.HeapLayout.BLOCK_HEADER;
-import static io.regionfs.HeapLayout.END;
-import static io.regionfs.HeapLayout.FREE_LISTS;
-import static io.regionfs.HeapLayout.HEADER_BYTES;
-import static io.regionfs.HeapLayout.NEXT;
-import static io.regionfs.HeapLayout.OWNER;
-import static io.regionfs.HeapLayout.PREVIOUS;
-import static io.regionfs.HeapLayout.SIZE;
+import static io.regionfs.structures.HeapLayout.BLOCK_HEADER;
+import static io.regionfs.structures.HeapLayout.END;
+import static io.regionfs.structures.HeapLayout.FREE_LISTS;
+import static io.regionfs.structures.HeapLayout.HEADER_BYTES;
+import static io.regionfs.structures.HeapLayout.NEXT;
+import static io.regionfs.structures.HeapLayout.OWNER;
+import static io.regionfs.structures.HeapLayout.PREVIOUS;
+import static io.regionfs.structures.HeapLayout.SIZE;
 
-import io.regionfs.RegionException.Reason;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -20,14 +21,14 @@ import java.nio.charset.StandardCharsets;
  * and makes its changes with a {@link HeapLog} in one batch, whose last step frees the lock.
  * Whoever takes the lock first completes what a crashed program has begun.
  */
-final class HeapAccess implements AutoCloseable {
+public final class HeapAccess implements AutoCloseable {
   /** Where things are in the buffer: the heap's header, a pointer, two blocks' headers, the log. */
   private static final int POINTER_AT = HEADER_BYTES;
 
   private static final int BLOCK_AT = POINTER_AT + Long.BYTES;
   private static final int OTHER_AT = BLOCK_AT + BLOCK_HEADER;
   private static final int LOG_AT = OTHER_AT + BLOCK_HEADER;
-  static final int BUFFER_BYTES = LOG_AT + HeapLog.BYTES;
+  public static final int BUFFER_BYTES = LOG_AT + HeapLog.BYTES;
 
   private static final long NONE = 0;
 
@@ -42,12 +43,12 @@ final class HeapAccess implements AutoCloseable {
 
   /** Tells how large the region is now. */
   @FunctionalInterface
-  interface SizeSource {
+  public interface SizeSource {
     long size() throws IOException;
   }
 
   /** Closes the steps with itself. */
-  HeapAccess(Steps steps, SizeSource size, LockClock clock) {
+  public HeapAccess(Steps steps, SizeSource size, LockClock clock) {
     this.steps = steps;
     this.size = size;
     this.lock = new WordLock(steps, clock);
@@ -57,7 +58,7 @@ final class HeapAccess implements AutoCloseable {
   }
 
   /** Makes the heap if there is none, and frees what an earlier program of this name has left. */
-  void enter(String program) throws IOException {
+  public void enter(String program) throws IOException {
     byte[] name = program.getBytes(StandardCharsets.UTF_8);
     ByteBuffer text = ByteBuffer.wrap(name).order(ByteOrder.LITTLE_ENDIAN);
     long id = XxHash64.of(text, 0, name.length, 0) | 1;
@@ -65,7 +66,7 @@ final class HeapAccess implements AutoCloseable {
     if (header(HeapLayout.MAGIC) != HeapLayout.MAGIC_VALUE) {
       if (!isEmpty()) {
         lock.release();
-        throw new RegionException(Reason.OTHER, "the region contains something else than a heap");
+        throw new FsException(Errno.EINVAL, "the region contains something else than a heap");
       }
       changes.put(HeapLayout.MAGIC, HeapLayout.MAGIC_VALUE);
       changes.put(END, HeapLayout.FIRST_END);
@@ -75,8 +76,8 @@ final class HeapAccess implements AutoCloseable {
       user = find(0);
       if (user == 0) {
         lock.release();
-        throw new RegionException(
-            Reason.OTHER, HeapLayout.MOST_USERS + " programs use the heap already");
+        throw new FsException(
+            Errno.EINVAL, HeapLayout.MOST_USERS + " programs use the heap already");
       }
       changes.put(HeapLayout.userName(user), id);
     }
@@ -119,7 +120,7 @@ final class HeapAccess implements AutoCloseable {
     }
   }
 
-  long allocate(long wanted) throws IOException {
+  public long allocate(long wanted) throws IOException {
     long limit = size.size();
     if (wanted > limit) {
       throw noSpace(wanted);
@@ -156,12 +157,11 @@ final class HeapAccess implements AutoCloseable {
     return block;
   }
 
-  private static RegionException noSpace(long wanted) {
-    return new RegionException(
-        Reason.NO_SPACE, "the heap has no free block for " + wanted + " bytes");
+  private static FsException noSpace(long wanted) {
+    return new FsException(Errno.ENOSPC, "the heap has no free block for " + wanted + " bytes");
   }
 
-  void store(long pointer, long block) throws IOException {
+  public void store(long pointer, long block) throws IOException {
     begin(pointer, block);
     long before = bytes.getLong(POINTER_AT);
     if (block != NONE) {
@@ -183,7 +183,7 @@ final class HeapAccess implements AutoCloseable {
     commit();
   }
 
-  void free(long block) throws IOException {
+  public void free(long block) throws IOException {
     begin(NONE, block);
     requireOwn(block);
     takeFromList();

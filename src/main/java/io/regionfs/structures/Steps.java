@@ -1,4 +1,4 @@
-package io.regionfs;
+package io.regionfs.structures;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -7,14 +7,14 @@ import java.nio.ByteBuffer;
  * Operations on a region that take effect in order. If the program ends or the connection breaks,
  * the first ones have taken effect and the others have not. Used by one thread.
  */
-interface Steps extends AutoCloseable {
+public interface Steps extends AutoCloseable {
   /** Memory of this program that steps read into and write from; little-endian. */
   ByteBuffer bytes();
 
   /** Removes all steps. */
   void clear();
 
-  /** Has the next {@link #run} use the connection of the last one, or fail with UNCERTAIN. */
+  /** Has the next {@link #run} use the connection of the last one, or fail with ECONNRESET. */
   void keepConnection();
 
   /** Reads into {@link #bytes}. */
@@ -33,7 +33,7 @@ interface Steps extends AutoCloseable {
   /**
    * Carries out the steps.
    *
-   * @throws RegionException UNCERTAIN if any number of the first steps may have taken effect
+   * @throws FsException ECONNRESET if any number of the first steps may have taken effect
    */
   void run() throws IOException;
 

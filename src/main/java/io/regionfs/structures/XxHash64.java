@@ -1,4 +1,4 @@
-package io.regionfs;
+package io.regionfs.structures;
 
 import java.nio.ByteBuffer;
 
@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
  * The hash XXH64, which tells whether bytes belong together. Source: xxhash_spec.md of the xxHash
  * project, version 0.1.1.
  */
-final class XxHash64 {
+public final class XxHash64 {
   private static final long PRIME_1 = 0x9E3779B185EBCA87L;
   private static final long PRIME_2 = 0xC2B2AE3D27D4EB4FL;
   private static final long PRIME_3 = 0x165667B19E3779F9L;
@@ -19,7 +19,7 @@ final class XxHash64 {
   /**
    * @param bytes a little-endian buffer
    */
-  static long of(ByteBuffer bytes, int position, int length, long seed) {
+  public static long of(ByteBuffer bytes, int position, int length, long seed) {
     int at = position;
     int end = position + length;
     long hash = seed + PRIME_5;

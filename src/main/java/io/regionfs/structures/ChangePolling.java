@@ -1,4 +1,4 @@
-package io.regionfs;
+package io.regionfs.structures;
 
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -8,7 +8,7 @@ import java.util.concurrent.locks.LockSupport;
  * Decides when to look again for a change. The pauses grow with the time that has passed. So a
  * quick change is noticed quickly, and a long wait costs the home little.
  */
-final class ChangePolling {
+public final class ChangePolling {
   private static final long SHORTEST_NANOS = TimeUnit.MICROSECONDS.toNanos(10);
   private static final long LONGEST_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
   private static final int PART_OF_WAIT = 8;
@@ -16,12 +16,12 @@ final class ChangePolling {
   private final long start = System.nanoTime();
   private final long limit;
 
-  ChangePolling(Duration timeout) {
+  public ChangePolling(Duration timeout) {
     this.limit = TimeUnit.NANOSECONDS.convert(timeout);
   }
 
   /** Pauses, or returns false if the time is over. */
-  boolean pause() throws InterruptedException {
+  public boolean pause() throws InterruptedException {
     long waited = System.nanoTime() - start;
     if (waited >= limit) {
       return false;

@@ -1,6 +1,7 @@
-package io.regionfs;
+package io.regionfs.structures;
 
-import io.regionfs.RegionException.Reason;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 
@@ -47,7 +48,7 @@ final class WordLock {
    * Takes the lock. In the same run it carries out {@code reads}, which see what the former holder
    * wrote.
    *
-   * @throws RegionException TIMED_OUT if others hold it all the time
+   * @throws FsException ETIMEDOUT if others hold it all the time
    */
   void acquire(long at, Part reads) throws IOException {
     word = at;
@@ -65,7 +66,7 @@ final class WordLock {
       }
       expected = now - seenSince > ABANDONED_NANOS ? seen : 0;
       if (now - start > PATIENCE_NANOS) {
-        throw new RegionException(Reason.TIMED_OUT, "others keep the lock at " + word);
+        throw new FsException(Errno.ETIMEDOUT, "others keep the lock at " + word);
       }
       clock.pause(pause);
       pause = Math.min(2 * pause, LONGEST_PAUSE_NANOS);
@@ -82,8 +83,8 @@ final class WordLock {
         steps.run();
         // An earlier attempt of unknown outcome may have taken it.
         return steps.old() == expected || steps.old() == token;
-      } catch (RegionException e) {
-        if (e.reason() != Reason.UNCERTAIN) {
+      } catch (FsException e) {
+        if (e.errno() != Errno.ECONNRESET) {
           throw e;
         }
       }
@@ -93,8 +94,8 @@ final class WordLock {
   /**
    * Carries out steps while the lock is held. If they fail, the lock is free.
    *
-   * @throws RegionException UNCERTAIN if the lock was lost, and nobody can tell whether the steps
-   *     took effect
+   * @throws FsException ECONNRESET if the lock was lost, and nobody can tell whether the steps took
+   *     effect
    */
   void run(Part part) throws IOException {
     run(part, false);
@@ -117,7 +118,7 @@ final class WordLock {
         if (isRepeated && release && clock.nanoTime() - since < ABANDONED_NANOS / 2) {
           return; // the last step freed the lock
         }
-        throw new RegionException(Reason.UNCERTAIN, "the lock at " + word + " was lost");
+        throw new FsException(Errno.ECONNRESET, "the lock at " + word + " was lost");
       }
       steps.clear();
       part.addTo(steps);
@@ -128,8 +129,8 @@ final class WordLock {
       try {
         steps.run();
         return;
-      } catch (RegionException e) {
-        if (e.reason() != Reason.UNCERTAIN) {
+      } catch (FsException e) {
+        if (e.errno() != Errno.ECONNRESET) {
           free(e);
           throw e;
         }
@@ -139,13 +140,13 @@ final class WordLock {
   }
 
   /** Frees the lock after steps that could not be carried out at all. */
-  private void free(RegionException failure) {
+  private void free(FsException failure) {
     steps.clear();
     steps.writeWord(word, 0);
     steps.keepConnection();
     try {
       steps.run();
-    } catch (IOException e) {
+    } catch (IOException | FsException e) {
       failure.addSuppressed(e);
     }
   }
