@@ -126,3 +126,20 @@ processors() {
     seq "${part%-*}" "${part#*-}"
   done
 }
+
+has_compiler() { command -v make >/dev/null && command -v cc >/dev/null; }
+
+# DiSNI's native library, for real RDMA devices. Unit tests load it if it is there.
+build_libdisni() {
+  local log
+  if ! has_compiler; then
+    say "no C compiler or no make: no libdisni, RDMA devices can't be used"
+    return 0
+  fi
+  log=$(mktemp)
+  if ! make -C "$top/native" </dev/null >"$log" 2>&1; then
+    cat "$log" >&2
+    say "libdisni can't be built: RDMA devices can't be used"
+  fi
+  rm -f "$log"
+}

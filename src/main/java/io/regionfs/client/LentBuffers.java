@@ -93,7 +93,7 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
   }
 
   private void close(InodeId inode) {
-    var unused = metadata.close(inode, null, null);
+    var unused = metadata.close(inode, null);
   }
 
   private void name(InodeId inode, InodeId directory, Name name) {

@@ -9,7 +9,4 @@ import java.util.function.LongSupplier;
  * @param held whether others cannot have got its locks
  * @param lost how often it has lost the lease; changes before {@code held} is true again
  */
-public record NodeLease(BooleanSupplier held, LongSupplier lost) {
-  /** Of a node that is never cut off. */
-  static final NodeLease FOR_EVER = new NodeLease(() -> true, () -> 0);
-}
+public record NodeLease(BooleanSupplier held, LongSupplier lost) {}

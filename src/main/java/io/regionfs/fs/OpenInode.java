@@ -208,7 +208,7 @@ final class OpenInode {
     lock.lock();
     try {
       if (opens == 0) {
-        return atService.endAll(null);
+        return atService.endAll();
       }
       if (writes == 0 && atService.mayBeInSession()) {
         atService.endSession();

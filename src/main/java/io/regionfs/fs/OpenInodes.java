@@ -99,7 +99,7 @@ final class OpenInodes implements AutoCloseable {
     try {
       survivors.keep(open(id, true).inode());
     } catch (FsException e) {
-      if (ServiceOpenState.outcomeUnknown(e)) {
+      if (e.isOutcomeUnknown()) {
         later(() -> resume(id));
       } else {
         LOG.debug("inode {} was removed while programs used it: {}", id, e.getMessage());
@@ -354,7 +354,7 @@ final class OpenInodes implements AutoCloseable {
     if (removeIfUnused(inode)) {
       return;
     }
-    if (failure instanceof FsException refusal && !ServiceOpenState.outcomeUnknown(refusal)) {
+    if (failure instanceof FsException refusal && !refusal.isOutcomeUnknown()) {
       closeQueue.settle(inode);
     } else {
       closeQueue.later(() -> closeQueue.settle(inode));

@@ -63,14 +63,6 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   /**
    * @param metadata must outlive this object; the caller closes it
    * @param regions must outlive this object; the caller closes it
-   */
-  public RegionFileSystem(Metadata metadata, Regions regions, NodeId self, FsOptions options) {
-    this(metadata, regions, self, options, NodeLease.FOR_EVER);
-  }
-
-  /**
-   * @param metadata must outlive this object; the caller closes it
-   * @param regions must outlive this object; the caller closes it
    * @param lease under which this node has its locks
    */
   public RegionFileSystem(

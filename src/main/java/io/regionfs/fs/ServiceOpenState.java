@@ -10,7 +10,6 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
-import java.time.Instant;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -65,14 +64,6 @@ final class ServiceOpenState {
     this.region = region;
     this.privileges = privileges;
     this.ending = ending;
-  }
-
-  /** Whether the failed call may still have been carried out, or may yet be. */
-  static boolean outcomeUnknown(FsException failure) {
-    return switch (failure.errno()) {
-      case EINTR, ETIMEDOUT, EIO -> true;
-      default -> false;
-    };
   }
 
   boolean mayBeOpen() {
@@ -198,7 +189,7 @@ final class ServiceOpenState {
       joined(write);
       return before;
     } catch (FsException e) {
-      if (!outcomeUnknown(e)) {
+      if (!e.isOutcomeUnknown()) {
         open = openBefore;
         session = sessionBefore;
       }
@@ -255,17 +246,16 @@ final class ServiceOpenState {
   /**
    * Ends the open and the write session, if any, in one call. Then closes the region.
    *
-   * @param readAt the access time to commit; null if the file was not read
    * @return an inode whose memory its home may free
    */
-  Removal endAll(@Nullable Instant readAt) {
+  Removal endAll() {
     privileges.forget();
     Removal removal = Removal.NOTHING;
     boolean ended = !mayBeOpen();
     for (int attempt = 1; !ended; attempt++) {
       boolean inSession = mayBeInSession();
       RegionStat stat = inSession ? region.finalStat() : null;
-      Closed closed = close(stat, readAt);
+      Closed closed = close(stat);
       removal = closed.removal().dead() == null ? removal : closed.removal();
       boolean nothingToSettle = (inSession && region.endSession()) || stat == null;
       ended = nothingToSettle || !closed.atHome() || attempt == SETTLE_ATTEMPTS || !beginSettling();
@@ -275,11 +265,11 @@ final class ServiceOpenState {
   }
 
   /** Ends the open and the session, if any; see {@link Metadata#close}. */
-  private Closed close(@Nullable RegionStat stat, @Nullable Instant readAt) {
+  private Closed close(@Nullable RegionStat stat) {
     ending();
     Closed closed = Closed.DONE;
     try {
-      closed = metadata.close(id, stat, readAt);
+      closed = metadata.close(id, stat);
     } catch (FsException e) {
       acceptRefusal(e);
     }
@@ -296,7 +286,7 @@ final class ServiceOpenState {
       join(true);
       return true;
     } catch (FsException e) {
-      if (outcomeUnknown(e)) {
+      if (e.isOutcomeUnknown()) {
         throw e;
       }
       LOG.debug("inode {} is left to others: {}", id, e.getMessage());
@@ -316,7 +306,7 @@ final class ServiceOpenState {
     }
     privileges.forget();
     ending();
-    return new Closing(id, stat, null);
+    return new Closing(id, stat);
   }
 
   private void ending() {
@@ -338,7 +328,7 @@ final class ServiceOpenState {
 
   /** If the service refuses to end an open, it does not have it: the open ended with a lease. */
   private void acceptRefusal(FsException e) {
-    if (outcomeUnknown(e)) {
+    if (e.isOutcomeUnknown()) {
       throw e;
     }
     LOG.debug("inode {} was not open at the metadata service: {}", id, e.getMessage());

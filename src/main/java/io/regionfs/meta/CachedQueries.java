@@ -17,7 +17,6 @@ import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
 import io.regionfs.rpc.RpcTransport;
-import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -126,12 +125,6 @@ final class CachedQueries {
     return child == null || child.equals(CachedInode.NO_SUCH_NAME) ? null : child;
   }
 
-  /** Whether a read at this time updates the access time, as far as this node knows. */
-  boolean movesAccessTime(InodeId inode, Instant time) {
-    Attributes known = cache.find(inode, CachedInode::attributes);
-    return known != null && Relatime.moves(time, known);
-  }
-
   Attributes attributes(InodeId inode) {
     Attributes known = cache.find(inode, CachedInode::attributes);
     if (known != null) {
@@ -150,7 +143,7 @@ final class CachedQueries {
     cache.fill(question, reply.getGrant(), found.inode(), cached -> put(cached, found, noXattrs));
   }
 
-  private static void put(CachedInode cached, Attributes found, boolean noXattrs) {
+  static void put(CachedInode cached, Attributes found, boolean noXattrs) {
     cached.put(found);
     if (noXattrs) {
       cached.putXattrNames(List.of());
@@ -237,26 +230,30 @@ final class CachedQueries {
     return known.toByteArray();
   }
 
-  byte[] xattr(InodeId inode, ByteString name) {
-    Xattr known = cache.find(inode, cached -> cached.xattr(name));
-    ByteString value = known == null ? askXattr(inode, name) : known.value();
+  /**
+   * An extended attribute. ENODATA if there is none.
+   *
+   * @param partial whether it is cached under the inode's partial lease
+   */
+  byte[] xattr(InodeId inode, ByteString name, boolean partial) {
+    InodeId key = partial ? PartialLeases.key(inode) : inode;
+    Xattr known = cache.find(key, cached -> cached.xattr(name));
+    if (known == null) {
+      Question question = cache.question();
+      XattrQuery query = XattrQuery.newBuilder().setInode(inode.value()).setName(name).build();
+      Reply reply = service.apply(Query.newBuilder().setXattr(query).setPartialLease(partial));
+      Xattr found =
+          reply.getErrno() == Errno.ENODATA.code()
+              ? Xattr.ABSENT
+              : new Xattr(LeaderCalls.checked(reply).getValue());
+      cache.fill(question, reply.getGrant(), key, cached -> cached.putXattr(name, found));
+      known = found;
+    }
+    ByteString value = known.value();
     if (value == null) {
       throw new FsException(Errno.ENODATA, "no such attribute");
     }
     return value.toByteArray();
-  }
-
-  private ByteString askXattr(InodeId inode, ByteString name) {
-    Question question = cache.question();
-    XattrQuery query = XattrQuery.newBuilder().setInode(inode.value()).setName(name).build();
-    Reply reply = service.apply(Query.newBuilder().setXattr(query));
-    if (reply.getErrno() == Errno.ENODATA.code()) {
-      cache.fill(question, reply.getGrant(), inode, cached -> cached.putXattr(name, Xattr.ABSENT));
-    }
-    ByteString value = LeaderCalls.checked(reply).getValue();
-    cache.fill(
-        question, reply.getGrant(), inode, cached -> cached.putXattr(name, new Xattr(value)));
-    return value;
   }
 
   List<byte[]> xattrNames(InodeId inode) {

@@ -75,7 +75,7 @@ final class LockCalls implements AutoCloseable {
     } catch (InterruptedException e) {
       abandon(inode, lock, request, held, interrupted(e));
     } catch (FsException e) {
-      if (!outcomeUnknown(e)) {
+      if (!e.isOutcomeUnknown()) {
         throw e;
       }
       abandon(inode, lock, request, held, e);
@@ -228,19 +228,12 @@ final class LockCalls implements AutoCloseable {
     }
   }
 
-  private static boolean outcomeUnknown(FsException failure) {
-    return switch (failure.errno()) {
-      case EINTR, ETIMEDOUT, EIO -> true;
-      default -> false;
-    };
-  }
-
   /**
    * Whether to repeat a call that releases locks. Any other error means that the node has no lock
    * there any more.
    */
   private static boolean mayHelpLater(FsException failure) {
-    return outcomeUnknown(failure) || failure.errno() == Errno.ENOSPC;
+    return failure.isOutcomeUnknown() || failure.errno() == Errno.ENOSPC;
   }
 
   private void awaitSettled(Holder holder) throws InterruptedException {

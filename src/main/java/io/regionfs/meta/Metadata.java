@@ -197,9 +197,8 @@ public interface Metadata extends AutoCloseable {
    * {@link #closeWrite}.
    *
    * @param stat the home's values, if a write session ends
-   * @param readAt the time of the last read, for relatime; null: the file was not read
    */
-  Closed close(InodeId inode, @Nullable RegionStat stat, @Nullable Instant readAt);
+  Closed close(InodeId inode, @Nullable RegionStat stat);
 
   /**
    * Closes several inodes in one step: as many as fit a message, a few hundred.
@@ -404,13 +403,8 @@ public interface Metadata extends AutoCloseable {
 
   /**
    * @param stat the home's values at the end of a write session; null: there is no session
-   * @param readAt the time of the last read, for relatime; null: the file was not read
    */
-  record Closing(InodeId inode, @Nullable RegionStat stat, @Nullable Instant readAt) {
-    public Closing(InodeId inode, @Nullable Instant readAt) {
-      this(inode, null, readAt);
-    }
-  }
+  record Closing(InodeId inode, @Nullable RegionStat stat) {}
 
   /**
    * The result of closing a file.

@@ -222,11 +222,9 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
-  public Closed close(InodeId inode, @Nullable RegionStat stat, @Nullable Instant readAt) {
-    // If the command changes more than this node expects, the service recalls the inode.
-    boolean changes = stat != null || (readAt != null && queries.movesAccessTime(inode, readAt));
-    Operation.Builder close = Operations.close(inode, commands.self(), stat, readAt);
-    Reply reply = commands.send(close, changes ? inode : null);
+  public Closed close(InodeId inode, @Nullable RegionStat stat) {
+    Operation.Builder close = Operations.close(inode, commands.self(), stat);
+    Reply reply = commands.send(close, stat != null ? inode : null);
     return new Closed(removal(reply), reply.getRemoval().getAtHome());
   }
 
@@ -244,16 +242,11 @@ public final class MetadataClient implements Metadata {
   private List<Removal> closeTogether(List<Closing> closings) {
     InodeId[] changed =
         closings.stream()
-            .filter(one -> one.stat() != null || movesAccessTime(one))
+            .filter(one -> one.stat() != null)
             .map(Closing::inode)
             .toArray(InodeId[]::new);
     Reply reply = commands.send(Operations.closeFiles(closings, commands.self()), changed);
     return reply.getRemovals().getRemovalsList().stream().map(Messages::removal).toList();
-  }
-
-  private boolean movesAccessTime(Closing closing) {
-    Instant readAt = closing.readAt();
-    return readAt != null && queries.movesAccessTime(closing.inode(), readAt);
   }
 
   @Override
@@ -264,7 +257,7 @@ public final class MetadataClient implements Metadata {
   @Override
   public byte[] xattr(InodeId inode, byte[] name) {
     ByteString asked = ByteString.copyFrom(name);
-    return partial.isHeld(inode) ? partial.xattr(inode, asked) : queries.xattr(inode, asked);
+    return queries.xattr(inode, asked, partial.isHeld(inode));
   }
 
   @Override

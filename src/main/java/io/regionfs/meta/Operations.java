@@ -117,35 +117,30 @@ final class Operations {
    * @param stat null: the service keeps the values that were committed last
    */
   static Operation.Builder closeWrite(InodeId inode, NodeId node, @Nullable RegionStat stat) {
-    return Operation.newBuilder().setClose(message(inode, node, stat, null).setWrite(true));
+    return Operation.newBuilder().setClose(message(inode, node, stat).setWrite(true));
   }
 
   /**
    * @param stat null: the service keeps the values that were committed last
-   * @param readAt null: the file was not read
    */
-  static Operation.Builder close(
-      InodeId inode, NodeId node, @Nullable RegionStat stat, @Nullable Instant readAt) {
-    return Operation.newBuilder().setClose(message(inode, node, stat, readAt));
+  static Operation.Builder close(InodeId inode, NodeId node, @Nullable RegionStat stat) {
+    return Operation.newBuilder().setClose(message(inode, node, stat));
   }
 
   static Operation.Builder closeFiles(List<Closing> closings, NodeId node) {
     CloseFiles.Builder files = CloseFiles.newBuilder();
     for (Closing closing : closings) {
-      files.addCloses(message(closing.inode(), node, closing.stat(), closing.readAt()));
+      files.addCloses(message(closing.inode(), node, closing.stat()));
     }
     return Operation.newBuilder().setCloseFiles(files);
   }
 
-  private static Close.Builder message(
-      InodeId inode, NodeId node, @Nullable RegionStat stat, @Nullable Instant readAt) {
+  private static Close.Builder message(InodeId inode, NodeId node, @Nullable RegionStat stat) {
     Close.Builder close = Close.newBuilder().setInode(inode.value()).setNode(node.value());
     if (stat != null) {
       close.setSettled(Messages.settle(inode, stat));
     }
-    if (readAt != null) {
-      close.setAtime(Messages.time(readAt));
-    }
+
     return close;
   }
 

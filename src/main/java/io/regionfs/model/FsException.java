@@ -38,6 +38,11 @@ public class FsException extends RuntimeException {
     return errno + ": " + detail;
   }
 
+  /** Whether the call that failed may have been carried out all the same, or may yet be. */
+  public boolean isOutcomeUnknown() {
+    return errno == Errno.EINTR || errno == Errno.ETIMEDOUT || errno == Errno.EIO;
+  }
+
   /** The message without the error number. */
   public String detail() {
     return detail;

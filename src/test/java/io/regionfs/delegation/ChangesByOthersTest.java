@@ -72,7 +72,7 @@ class ChangesByOthersTest {
   @Test
   void theHolderSeesWhatWasWrittenThroughAFileHandle() {
     other.metadata.open(file, true);
-    other.metadata.close(file, new RegionStat(5, 4096, Instant.now(), Instant.now()), null);
+    other.metadata.close(file, new RegionStat(5, 4096, Instant.now(), Instant.now()));
     assertThat(holder.metadata.attributes(file).size()).isEqualTo(5);
   }
 

@@ -179,7 +179,7 @@ class DelegationModelTest {
     if (node.getsDirectories()) {
       written.put(file.inode(), stat);
     }
-    Metadata.Closed closed = node.metadata.close(file.inode(), stat, null);
+    Metadata.Closed closed = node.metadata.close(file.inode(), stat);
     return before.size() + " " + before.atHome() + " " + closed.atHome();
   }
 

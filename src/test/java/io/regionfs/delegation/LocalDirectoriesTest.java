@@ -340,7 +340,7 @@ class LocalDirectoriesTest {
     names(b, directory);
     acquire(b, directory);
     b.metadata.open(x, true);
-    b.metadata.close(x, new RegionStat(48, 48, Instant.EPOCH, Instant.EPOCH), null);
+    b.metadata.close(x, new RegionStat(48, 48, Instant.EPOCH, Instant.EPOCH));
     b = b.killAndRestart();
     Attributes found = a.metadata.lookup(directory, Name.of("x"));
     assertThat(found.atHome() || found.size() == 48).as(found.toString()).isTrue();

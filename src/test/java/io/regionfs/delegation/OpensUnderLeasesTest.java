@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.delegation.FillingLog.Room;
+import io.regionfs.fs.EndlessLease;
 import io.regionfs.fs.FakeRegions;
 import io.regionfs.fs.FsOptions;
 import io.regionfs.fs.LockRequest;
@@ -66,7 +67,8 @@ class OpensUnderLeasesTest {
 
   private RegionFileSystem fileSystem(DelegatingCluster.Node node) {
     FsOptions options = new FsOptions("fake", false);
-    RegionFileSystem made = new RegionFileSystem(node.metadata, regions, node.id(), options);
+    RegionFileSystem made =
+        new RegionFileSystem(node.metadata, regions, node.id(), options, EndlessLease.HELD);
     systems.add(made);
     return made;
   }

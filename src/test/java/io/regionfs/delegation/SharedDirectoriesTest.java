@@ -121,7 +121,7 @@ class SharedDirectoriesTest {
       }
       assertThat(own.attributes(made).atHome()).isTrue();
       Instant now = Instant.now();
-      own.closeAll(List.of(new Metadata.Closing(made, new RegionStat(5, 4096, now, now), null)));
+      own.closeAll(List.of(new Metadata.Closing(made, new RegionStat(5, 4096, now, now))));
       assertThat(own.attributes(made).size()).as("size of %s", file).isEqualTo(5);
       return made;
     }

@@ -64,7 +64,7 @@ class ShortOfRoomTest {
     cluster.log.room = Room.RESERVE;
     assertThat(other.metadata.list(directory, 0).entries()).hasSize(1);
     hasNoSpace(() -> holder.create(directory, "g", FileType.FILE));
-    holder.metadata.close(file, new RegionStat(5, 4096, Instant.now(), Instant.now()), null);
+    holder.metadata.close(file, new RegionStat(5, 4096, Instant.now(), Instant.now()));
     assertThat(other.metadata.attributes(file).size()).isEqualTo(5);
     other.metadata.unlink(directory, Name.of("f"));
     other.metadata.rmdir(InodeId.ROOT, Name.of("d"));
@@ -97,7 +97,7 @@ class ShortOfRoomTest {
     assertThat(commands()).isEqualTo(before);
     holder.metadata.unlink(InodeId.ROOT, Name.of("top"));
     assertThat(other.metadata.attributes(top).links()).isZero();
-    other.metadata.close(top, null, null);
+    other.metadata.close(top, null);
     assertThat(cluster.replica.<Boolean>read(names -> names.isSettled(top.value()))).isFalse();
   }
 

@@ -42,7 +42,9 @@ class FileLocksTest {
     FsOptions options = new FsOptions("by hand", true);
     NodeLease lease = new NodeLease(() -> true, lostLeases::get);
     one = new RegionFileSystem(service.metadata(1), regions, service.id(1), options, lease);
-    two = new RegionFileSystem(service.metadata(2), regions, service.id(2), options);
+    two =
+        new RegionFileSystem(
+            service.metadata(2), regions, service.id(2), options, EndlessLease.HELD);
     files = new Files(one);
     inode = files.make("a", "text");
   }

@@ -76,7 +76,8 @@ final class LeasingNodes implements AutoCloseable {
               metadata,
               regions,
               membership.node(),
-              new FsOptions("fake", true, coherence, Lifetime.FILE, true));
+              new FsOptions("fake", true, coherence, Lifetime.FILE, true),
+              EndlessLease.HELD);
       files = new Files(fs);
       membership.start(() -> TestService.LOAD, this);
     }

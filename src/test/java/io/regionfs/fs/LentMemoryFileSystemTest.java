@@ -67,7 +67,8 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
         service.metadata(number),
         regions,
         service.id(number),
-        new FsOptions("none", true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1));
+        new FsOptions("none", true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1),
+        EndlessLease.HELD);
   }
 
   /** Registers memory and says what it is, and no more. */

@@ -32,7 +32,11 @@ class PlacementTest {
 
   private RegionFileSystem node(int number) {
     return new RegionFileSystem(
-        service.metadata(number), regions, service.id(number), new FsOptions("by hand", true));
+        service.metadata(number),
+        regions,
+        service.id(number),
+        new FsOptions("by hand", true),
+        EndlessLease.HELD);
   }
 
   @AfterEach
@@ -111,7 +115,8 @@ class PlacementTest {
   void aMountGivesItsFilesCopiesUnlessTheirDirectorySaysSomethingElse() {
     FsOptions options = new FsOptions("x", true, Coherence.OPEN, Lifetime.FILE, true, 2);
     try (RegionFileSystem safe =
-        new RegionFileSystem(service.metadata(3), regions, service.id(3), options)) {
+        new RegionFileSystem(
+            service.metadata(3), regions, service.id(3), options, EndlessLease.HELD)) {
       assertThat(wantedOfNew(safe, directory)).isEqualTo(2);
       assertThat(wantedOfNew(one, directory)).isEqualTo(1);
       one.setXattr(directory, bytes("regionfs.replicas"), bytes("1"), 0, Files.CALLER);

@@ -32,7 +32,13 @@ class PrivilegeRemovalTest {
   PrivilegeRemovalTest() throws IOException {
     service = new TestService(new LocalTransport());
     watched = new WatchedMetadata(service.metadata(1));
-    fs = new RegionFileSystem(watched.metadata(), regions, service.id(1), new FsOptions("x", true));
+    fs =
+        new RegionFileSystem(
+            watched.metadata(),
+            regions,
+            service.id(1),
+            new FsOptions("x", true),
+            EndlessLease.HELD);
     files = new Files(fs);
     inode = files.make("a", "text");
   }

@@ -45,8 +45,12 @@ class RegionFileSystemTest extends SharedPagesContract {
     watched = new WatchedMetadata(service.metadata(1));
     FsOptions options =
         new FsOptions("by hand", true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1);
-    one = new RegionFileSystem(watched.metadata(), regions, service.id(1), options);
-    two = new RegionFileSystem(service.metadata(2), regions, service.id(2), options);
+    one =
+        new RegionFileSystem(
+            watched.metadata(), regions, service.id(1), options, EndlessLease.HELD);
+    two =
+        new RegionFileSystem(
+            service.metadata(2), regions, service.id(2), options, EndlessLease.HELD);
     files = new Files(one);
   }
 

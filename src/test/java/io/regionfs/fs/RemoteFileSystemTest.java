@@ -97,13 +97,8 @@ class RemoteFileSystemTest {
                 new ClusterRegions(service.id(number), memory, remote, metadata),
                 service.id(number),
                 new FsOptions(
-                    fabric.description(),
-                    true,
-                    Coherence.OPEN,
-                    TWIN_BYTES,
-                    Lifetime.FILE,
-                    true,
-                    1));
+                    fabric.description(), true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1),
+                EndlessLease.HELD);
       }
 
       /** To the other host it is gone. */

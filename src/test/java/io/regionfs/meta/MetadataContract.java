@@ -420,7 +420,7 @@ public abstract class MetadataContract {
     assertThat(after.size()).isEqualTo(5000);
     assertThat(after.allocatedBytes()).isEqualTo(8192);
     assertThat(after.mtime()).isEqualTo(THEN);
-    assertThat(b.metadata.close(x, null, null)).isEqualTo(Metadata.Closed.DONE);
+    assertThat(b.metadata.close(x, null)).isEqualTo(Metadata.Closed.DONE);
   }
 
   @Test
@@ -429,10 +429,10 @@ public abstract class MetadataContract {
     RegionStat stat = new RegionStat(5000, 8192, THEN, Instant.now());
     a.metadata.open(x, true);
     b.metadata.open(x, true);
-    assertThat(a.metadata.close(x, stat, null).atHome()).isTrue();
-    assertThat(b.metadata.close(x, stat, null).atHome()).isTrue();
+    assertThat(a.metadata.close(x, stat).atHome()).isTrue();
+    assertThat(b.metadata.close(x, stat).atHome()).isTrue();
     a.metadata.open(x, true);
-    assertThat(a.metadata.close(x, stat, Instant.now())).isEqualTo(Metadata.Closed.DONE);
+    assertThat(a.metadata.close(x, stat)).isEqualTo(Metadata.Closed.DONE);
     assertThat(b.metadata.attributes(x).atHome()).isFalse();
     assertThat(b.metadata.attributes(x).size()).isEqualTo(5000);
   }
@@ -441,17 +441,16 @@ public abstract class MetadataContract {
   void manyOpensEndAtOnce() {
     InodeId x = make("x").inode();
     InodeId y = make("y").inode();
-    Instant later = Instant.now().plusSeconds(10);
     a.metadata.open(x, false);
     a.metadata.open(y, false);
     a.metadata.unlink(top, Name.of("x"));
     assertThat(
             a.metadata.closeAll(
-                List.of(new Metadata.Closing(x, null), new Metadata.Closing(y, later))))
+                List.of(new Metadata.Closing(x, null), new Metadata.Closing(y, null))))
         .containsExactly(new Metadata.Removal(x, a.id()));
     refused(Errno.ENOENT, () -> a.metadata.attributes(x));
-    assertThat(b.metadata.lookup(top, Name.of("y")).atime()).isEqualTo(later);
-    assertThat(a.metadata.closeAll(List.of(new Metadata.Closing(x, later)))).isEmpty();
+    assertThat(a.metadata.closeAll(List.of(new Metadata.Closing(x, null)))).isEmpty();
+    assertThat(b.metadata.unlink(top, Name.of("y"))).isEqualTo(new Metadata.Removal(y, a.id()));
   }
 
   @Test
@@ -462,10 +461,9 @@ public abstract class MetadataContract {
     assertThat(a.metadata.unlink(top, Name.of("x"))).isEqualTo(Metadata.Removal.NOTHING);
     assertThat(b.metadata.attributes(x).links()).isZero();
     a.metadata.closeWrite(x, new RegionStat(1, 4096, THEN, THEN));
-    assertThat(a.metadata.close(x, null, null)).isEqualTo(Metadata.Closed.DONE);
+    assertThat(a.metadata.close(x, null)).isEqualTo(Metadata.Closed.DONE);
     assertThat(b.metadata.attributes(x).size()).isEqualTo(1);
-    assertThat(b.metadata.close(x, null, Instant.now()).removal())
-        .isEqualTo(new Metadata.Removal(x, a.id()));
+    assertThat(b.metadata.close(x, null).removal()).isEqualTo(new Metadata.Removal(x, a.id()));
     refused(Errno.ENOENT, () -> a.metadata.attributes(x));
   }
 

@@ -1,6 +1,7 @@
 package io.regionfs.nio;
 
 import io.regionfs.data.OpenMemory;
+import io.regionfs.fs.EndlessLease;
 import io.regionfs.fs.FakeRegions;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.FsOptions;
@@ -58,7 +59,11 @@ final class TestCluster implements AutoCloseable {
 
   private RegionFileSystem node(int number) {
     return new RegionFileSystem(
-        service.metadata(number), regions, service.id(number), new FsOptions("none", false));
+        service.metadata(number),
+        regions,
+        service.id(number),
+        new FsOptions("none", false),
+        EndlessLease.HELD);
   }
 
   private final class Member implements Cluster {
