@@ -39,7 +39,8 @@ final class AllowanceCalls implements AllowanceService {
   @Override
   public Allowance request(InodeId inode, long held, long least, long most) {
     Operation.Builder operation = Operations.requestAllowance(inode, held, least, most);
-    Allowance own = delegated.get().allow(operation.getRequestAllowance());
+    operation.getRequestAllowanceBuilder().setHost(home.value());
+Allowance own = delegated.get().allow(operation.getRequestAllowance());
     return own != null ? own : send(operation);
   }
 
@@ -55,6 +56,9 @@ final class AllowanceCalls implements AllowanceService {
     } catch (FsException e) {
       if (e.errno() == Errno.EINVAL) {
         return new Allowance(0, true, 0, false); // an older service, which has no quotas
+      }
+      if (e.errno() == Errno.EBUSY) { // the part is moving
+        throw new FsException(Errno.EAGAIN, String.valueOf(e.getMessage()), e);
       }
       throw e;
     }

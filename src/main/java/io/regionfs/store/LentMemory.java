@@ -566,10 +566,10 @@ public final class LentMemory implements Regions {
     host.allowances().limit(version, metadata);
     for (InodeId inode : metadata.unsettled()) {
       LentRegion region = regions.get(inode);
-      if (region == null) {
-        AllowanceService.Allowance unused = metadata.request(inode, 0, 0, 0);
-      } else {
+      if (region != null) {
         host.allowances().giveBack(region.lentSlot());
+      } else if (!hasBytesOf(inode)) { // else a backup, which reports when it is promoted
+        AllowanceService.Allowance unused = metadata.request(inode, 0, 0, 0);
       }
     }
   }

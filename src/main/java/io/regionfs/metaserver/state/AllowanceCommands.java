@@ -1,5 +1,8 @@
 package io.regionfs.metaserver.state;
 
+import java.util.stream.IntStream;
+import io.regionfs.proto.PartAllowance;
+import io.regionfs.model.NodeId;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Allowance;
 import io.regionfs.proto.AllowanceList;
@@ -46,10 +49,50 @@ public final class AllowanceCommands {
     if (!isLimited(ask.getInode())) {
       return unlimited();
     }
-    long bytes = ask.getMost();
-    return quotas.allowances().isExactly(inodes.get(ask.getInode()), bytes)
-        ? reply(Allowance.newBuilder().setBytes(bytes))
+    Part part = partOf(inodes.get(ask.getInode()), ask.getHost());
+    if (part == null) {
+      return notPrimary(ask);
+    }
+    PartAllowance now = shareOf(part);
+    return now.hasBytes() && now.getBytes() == ask.getMost() && !now.getAhead()
+        ? reply(Allowance.newBuilder().setBytes(now.getBytes()))
         : null;
+  }
+
+  /** One of so many parts of a file. */
+  private record Part(Inode file, int index, int count) {}
+
+  /**
+   * The part whose primary a host is; null if there is none.
+   *
+   * @param host 0: an older node, which knows only allowances of whole files
+   */
+  private static @Nullable Part partOf(Inode file, int host) {
+    if (host == 0) {
+      return new Part(file, 0, 1);
+    }
+    int index = file.layout().primaries().indexOf(new NodeId(host));
+    return index < 0 ? null : new Part(file, index, file.layout().parts().size());
+  }
+
+  private FileAllowance allowanceOf(Part part) {
+    FileAllowance all = quotas.allowances().get(part.file);
+    return part.count == 1 ? FileAllowance.of(all.bytes(), all.ahead()) : all;
+  }
+
+  private PartAllowance shareOf(Part part) {
+    return allowanceOf(part).part(part.index, part.count);
+  }
+
+  private void allow(Part part, long bytes, boolean ahead) {
+    quotas.allow(part.file, allowanceOf(part).with(part.index, part.count, bytes, ahead));
+  }
+
+  /** A late report of a former primary must not replace that of its successor. */
+  private Reply notPrimary(RequestAllowance ask) {
+    return ask.getLeast() <= ask.getHeld()
+        ? reply(Allowance.newBuilder().setBytes(ask.getHeld()))
+        : FixedReplies.refusal(Errno.EBUSY, "node " + ask.getHost() + " is no primary of the file");
   }
 
   private Reply reply(Allowance.Builder allowance) {
@@ -74,19 +117,26 @@ public final class AllowanceCommands {
       throw new RefusedException(Errno.EPROTO, "no possible amounts of memory");
     }
     Inode inode = inodes.get(ask.getInode());
-    List<Quota> limiting = quotas.quotas(inode.quota, inode.uid);
-    long now = quotas.allowances().of(inode);
+    Part part = partOf(inode, ask.getHost());
+    if (part == null) {
+      return notPrimary(ask);
+    }
     if (!quotas.isEnforced()) { // the home has taken it from its HostAllowances
-      quotas.allow(inode, ask.getLeast(), false);
+      allow(part, ask.getLeast(), false);
       return reply(Allowance.newBuilder().setBytes(ask.getLeast()));
     }
+    if (!shareOf(part).hasBytes()) {
+      allow(part, ask.getHeld(), false);
+    }
+    List<Quota> limiting = quotas.quotas(inode.quota, inode.uid);
+    long now = shareOf(part).getBytes();
     long most = now + quotas.left(limiting).bytes();
     long bytes = Math.max(now, ask.getHeld());
     if (ask.getLeast() <= Math.max(now, most)) {
       long ahead = Math.max(0, most - ask.getLeast()) / PART_AHEAD / STEP_AHEAD * STEP_AHEAD;
       bytes = Math.min(ask.getMost(), ask.getLeast() + ahead);
     }
-    quotas.allow(inode, bytes, bytes > ask.getLeast());
+    allow(part, bytes, bytes > ask.getLeast());
     return reply(
         Allowance.newBuilder()
             .setBytes(bytes)
@@ -104,9 +154,18 @@ public final class AllowanceCommands {
     }
     return quotas.allowances().ahead().stream()
         .map(inodes::get)
-        .filter(inode -> nodes.isLiving(inode.home()))
-        .anyMatch(
+        .filter(this::isAheadAtLivingHost)
+.anyMatch(
             inode -> quotas.quotas(inode.quota, inode.uid).stream().anyMatch(limiting::contains));
+  }
+
+  private boolean isAheadAtLivingHost(Inode file) {
+    List<NodeId> primaries = file.layout().primaries();
+    List<PartAllowance> parts = quotas.allowances().get(file).parts();
+    return parts.isEmpty()
+        ? nodes.isLiving(file.home())
+        : IntStream.range(0, Math.min(parts.size(), primaries.size()))
+            .anyMatch(i -> parts.get(i).getAhead() && nodes.isLiving(primaries.get(i).value()));
   }
 
   Reply list(AllowancesQuery query) {
@@ -119,17 +178,28 @@ public final class AllowanceCommands {
           list.setMore(true);
           break;
         }
-        add(list, inodes.get(id), query.getHome());
+        add(list, inodes.get(id), query);
       }
     }
     return Reply.newBuilder().setAllowances(list).build();
   }
 
-  private void add(AllowanceList.Builder list, Inode inode, int home) {
+  /** A share that was not reported yet is due, but cannot be compared. */
+  private void add(AllowanceList.Builder list, Inode inode, AllowancesQuery query) {
     list.setLast(inode.id);
-    if (inode.home() == home) {
-      list.addInodes(inode.id).addBytes(quotas.allowances().of(inode));
+    Part part = partOf(inode, query.getHome());
+    if (part != null && (query.getAll() ? shareOf(part).hasBytes() : mayDiffer(inode))) {
+      list.addInodes(inode.id).addBytes(shareOf(part).getBytes());
     }
+  }
+
+  /** Whether the hosts of a file with an entry may use another amount than counts. */
+  private boolean mayDiffer(Inode file) {
+    FileAllowance allowance = quotas.allowances().get(file);
+    return allowance.parts().isEmpty()
+        || allowance.awaitsReports()
+        || file.isAtHome()
+        || allowance.bytes() != file.allocatedBytes();
   }
 
   /** Examines a part of the inodes, so that commands can run in between. */
@@ -139,7 +209,7 @@ public final class AllowanceCommands {
     while (next != null && examined++ < MOST_AT_ONCE) {
       list.setLast(next.id);
       if (quotas.limitBytes(next)) {
-        add(list, next, query.getHome());
+        add(list, next, query);
       }
       next = inodes.table().after(next.id);
     }

@@ -10,47 +10,42 @@ import java.util.TreeMap;
  * more than this, and only the home changes it, so the quota is never exceeded.
  *
  * <p>A file without an entry here may have as much as its attributes say. This is usual for a file
- * that nobody writes.
+ * that nobody writes. A file with several parts keeps its entry, which has their shares. A share
+ * belongs to the index of its part, so it follows the part to another primary.
  */
 final class Allowances {
-  private final TreeMap<Long, Entry> byInode = new TreeMap<>();
-
-  /**
-   * @param ahead whether the home asked for more than it needed at once
-   */
-  private record Entry(long bytes, boolean ahead) {}
+  private final TreeMap<Long, FileAllowance> byInode = new TreeMap<>();
 
   long of(Inode inode) {
-    Entry entry = byInode.isEmpty() ? null : byInode.get(inode.id);
-    return entry == null ? inode.allocatedBytes() : entry.bytes;
+    FileAllowance entry = byInode.isEmpty() ? null : byInode.get(inode.id);
+    return entry == null ? inode.allocatedBytes() : entry.bytes();
   }
 
-  /** Whether the home may use exactly this, and has asked for no more than it needed. */
-  boolean isExactly(Inode inode, long bytes) {
-    Entry entry = byInode.get(inode.id);
-    return of(inode) == bytes && (entry == null || !entry.ahead);
+  FileAllowance get(Inode inode) {
+    FileAllowance entry = byInode.get(inode.id);
+    return entry == null ? FileAllowance.of(inode.allocatedBytes(), false) : entry;
   }
 
-  void set(Inode inode, long bytes, boolean ahead) {
-    byInode.put(inode.id, new Entry(bytes, ahead));
+  void set(Inode inode, FileAllowance allowance) {
+    byInode.put(inode.id, allowance);
     tidy(inode);
   }
 
   /** The file keeps what it had, although its attributes have changed. */
   void keep(Inode inode, long bytes) {
-    byInode.merge(inode.id, new Entry(bytes, false), (entry, unused) -> entry);
+    byInode.merge(inode.id, FileAllowance.of(bytes, false), (entry, unused) -> entry);
     tidy(inode);
   }
 
   /** Gives the file an entry, so that its home is asked for what it uses. */
   void note(Inode inode) {
-    byInode.putIfAbsent(inode.id, new Entry(inode.allocatedBytes(), false));
+    byInode.putIfAbsent(inode.id, FileAllowance.of(inode.allocatedBytes(), false));
   }
 
   /** Removes the entry if it says no more than the attributes do. */
   private void tidy(Inode inode) {
-    Entry entry = byInode.get(inode.id);
-    if (entry != null && !inode.isAtHome() && entry.bytes == inode.allocatedBytes()) {
+    FileAllowance entry = byInode.get(inode.id);
+    if (entry != null && entry.parts().isEmpty() && !inode.isAtHome() && entry.bytes() == inode.allocatedBytes()) {
       byInode.remove(inode.id);
     }
   }
@@ -64,7 +59,7 @@ final class Allowances {
     List<Long> ahead = new ArrayList<>();
     byInode.forEach(
         (inode, entry) -> {
-          if (entry.ahead) {
+          if (entry.ahead()) {
             ahead.add(inode);
           }
         });
@@ -77,7 +72,7 @@ final class Allowances {
   }
 
   void restore(SnapshotAllowance record) {
-    byInode.put(record.getInode(), new Entry(record.getBytes(), record.getAhead()));
+    byInode.put(record.getInode(), new FileAllowance(record.getBytes(), record.getAhead(), record.getPartsList()));
   }
 
   List<SnapshotAllowance> records() {
@@ -87,13 +82,17 @@ final class Allowances {
             records.add(
                 SnapshotAllowance.newBuilder()
                     .setInode(inode)
-                    .setBytes(entry.bytes)
-                    .setAhead(entry.ahead)
+                    .setBytes(entry.bytes())
+                    .setAhead(entry.ahead()).addAllParts(entry.parts())
                     .build()));
     return records;
   }
 
   void addTo(Fingerprint print) {
-    byInode.forEach((inode, entry) -> print.add(inode).add(entry.bytes).add(entry.ahead));
+    byInode.forEach(
+        (inode, entry) -> {
+          print.add(inode).add(entry.bytes()).add(entry.ahead());
+          entry.parts().forEach(part -> print.add(part.toByteString()));
+        });
   }
 }

@@ -83,9 +83,14 @@ final class LayoutCommands {
   /** Whether a new file may have several parts. If not, it gets a plain layout. */
   private boolean maySpread(Inode file, Layout asked) {
     return !PlacementXattrs.hasReplicas(file)
-        && !inodes.quotas().limitBytes(file)
+        && (!inodes.quotas().limitBytes(file) || countsParts())
         && nodes.unaware() == null
         && (FileLayouts.isKnownToOldNodes(asked) || nodes.unawareOfLayouts() == null);
+  }
+
+  /** Whether hosts ask for the memory of their parts. Older ones ask for that of whole files. */
+  private boolean countsParts() {
+    return nodes.anyKnowsLayouts() && nodes.unawareOfLayouts() == null;
   }
 
   private static int wanted(Inode file) {
@@ -140,6 +145,7 @@ final class LayoutCommands {
       requireOfAll(AddNode::getKnowsLayouts, "does not know files with such a layout");
     }
     inodes.setLayout(file, next.withVersion(before.version() + 1));
+ inodes.quotas().layoutChanged(file, before);
     return FixedReplies.attributes(file);
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.model.Layout;
 import io.regionfs.metaserver.state.Quota.Use;
 import io.regionfs.model.Errno;
 import java.util.ArrayList;
@@ -257,11 +258,22 @@ public final class Quotas {
     }
   }
 
-  /** Changes what the home of a file may use for it. */
-  void allow(Inode inode, long bytes, boolean ahead) {
-    Use more = new Use(0, bytes - allowances.of(inode));
+  /** Changes what the primaries of a file may use for it. */
+  void allow(Inode inode, FileAllowance next) {
+    if (next.awaitsReports() && !allowances.get(inode).awaitsReports()) {
+      version++; // then all homes report
+    }
+    Use more = new Use(0, next.bytes() - allowances.of(inode));
     quotas(inode.quota, inode.uid).forEach(quota -> quota.count(more, 1));
-    allowances.set(inode, bytes, ahead);
+    allowances.set(inode, next);
+  }
+
+  /** To be called when a file's layout has changed. What dropped parts had counts no more. */
+  void layoutChanged(Inode file, Layout before) {
+    int parts = file.layout().parts().size();
+    if (parts != before.parts().size() && limitBytes(file)) {
+      allow(file, allowances.get(file).withParts(before.parts().size(), parts));
+    }
   }
 
   /**

@@ -218,14 +218,12 @@ final class RandomCommands {
                   return Operation.newBuilder().setSetQuota(quota).build();
                 });
     Arbitrary<Operation> request =
-        Combinators.combine(INODE, NUMBER, NUMBER, NUMBER)
-            .as(
-                (inode, held, more, ahead) ->
+        Combinators.combine(INODE, NUMBER, NUMBER, NUMBER, Arbitraries.of(0, 1, 2)) .as( (inode, held, more, ahead, host) ->
                     Operation.newBuilder()
                         .setRequestAllowance(
                             RequestAllowance.newBuilder()
                                 .setInode(inode)
-                                .setHeld(held)
+                                .setHost(host).setHeld(held)
                                 .setLeast(held + more)
                                 .setMost(held + more + ahead))
                         .build());
