@@ -8,6 +8,7 @@ import io.regionfs.daemon.OpenPorts;
 import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.meta.ReplicaAddresses;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.UserInput;
 import io.regionfs.monitor.WebPage;
 import java.io.PrintWriter;
@@ -101,6 +102,13 @@ final class MetaCommand implements Callable<Integer> {
               + " ${DEFAULT-VALUE}.",
       defaultValue = "1000")
   private long electionMillis;
+
+  @Option(
+      names = "--release-after",
+      paramLabel = "SECONDS",
+      description =
+          "How long the directories that a lost host was changing wait for it, before others can use them again. Default: ${DEFAULT-VALUE}.")
+  private String releaseAfter = Long.toString(MetadataOptions.DEFAULT_RELEASE_AFTER.toSeconds());
 
   @Option(
       names = "--lease-reads",
@@ -215,6 +223,7 @@ final class MetaCommand implements Callable<Integer> {
           address,
           stateDirectory.toAbsolutePath().normalize(),
           Duration.ofMillis(electionMillis),
+          Duration.ofSeconds(UserInput.seconds("--release-after", releaseAfter)),
           leaseReads,
           !withoutFsync,
           UserInput.size(minFree),

@@ -18,9 +18,9 @@ import picocli.CommandLine.Parameters;
     description = {
       "Give up what a lost host had not reported, so that others can use its directories.",
       "%nA host works by itself in directories that it made, and reports its changes within a second."
-          + " If it ends in between, these directories answer EIO until it is back. Use this command"
-          + " only if it will not come back, or has lost its memory: its last changes of names are"
-          + " lost then.%n"
+          + " If it ends in between, these directories answer EIO until it is back, or for five minutes"
+          + " (regionfs meta --release-after). This command ends the wait: the host's last changes"
+          + " of names are lost then.%n"
     })
 final class MetaReleaseCommand implements Callable<Integer> {
   @Mixin private final ReplicaAccess access = new ReplicaAccess();

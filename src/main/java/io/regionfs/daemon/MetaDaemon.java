@@ -256,6 +256,7 @@ public final class MetaDaemon implements ServingProcess {
             MetadataReplica.open(
                 MetadataReplica.options(options, here).withSecret(with.secret(), with.encryption()),
                 here.address(),
+                options.releaseAfter(),
                 with.transport(),
                 with.registry()));
     dispatcher.connectMetadata(opened);

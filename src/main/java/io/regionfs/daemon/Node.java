@@ -259,7 +259,7 @@ public final class Node implements ServingProcess {
                 directory.options(), fabric, ports.memory().address(), remote::newBuffer));
     lifetimes.add("fate of the memory", () -> settle(directory, lent, state));
     List<Path> journal = journal(directory);
-    sendOldChanges(metadata, joined, journal);
+    sendOldChanges(metadata, joined, journal, lent);
     RemoteRegions copied =
         lifetimes.add(
             "regions to copy from",
@@ -343,10 +343,12 @@ public final class Node implements ServingProcess {
   }
 
   /** Sends what an earlier process of this node did in its directories and could not report. */
-  private void sendOldChanges(MetadataClient metadata, Membership joined, List<Path> journal)
+  private void sendOldChanges(
+      MetadataClient metadata, Membership joined, List<Path> journal, LentMemory lent)
       throws IOException {
     if (!readOnlyHost()) {
-      if (JournalReplay.run(metadata.delegationService(), joined.node(), journal)) {
+      if (JournalReplay.run(
+          metadata.delegationService(), joined.node(), journal, new DelegatedRegions(lent))) {
         joined.joinAgain();
       }
     } else if (JournalReplay.isAnyLeft(journal)) {
@@ -368,7 +370,7 @@ public final class Node implements ServingProcess {
                 self,
                 journal,
                 options.flags().timeout(),
-                lent::make));
+                new DelegatedRegions(lent)));
     directories.start();
     metadata.delegate(directories);
   }

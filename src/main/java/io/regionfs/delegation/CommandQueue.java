@@ -108,6 +108,17 @@ final class CommandQueue {
     }
   }
 
+  /** All commands that the service has not confirmed. */
+  Delegated.Builder uncommitted() {
+    Delegated.Builder all = Delegated.newBuilder().setFirst(committed + 1);
+    for (Entry entry : entries) {
+      if (entry.command != null) {
+        all.addCommands(entry.command);
+      }
+    }
+    return all;
+  }
+
   /** The last batch is committed. */
   void end() {
     for (; batched > 0; batched--) {

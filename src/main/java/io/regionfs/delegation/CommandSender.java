@@ -3,6 +3,7 @@ package io.regionfs.delegation;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.DelegatedDirectories.Service;
 import io.regionfs.meta.Messages;
+import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.Command;
@@ -43,12 +44,16 @@ final class CommandSender implements AutoCloseable {
   /** What the loss of the host can cost: no command returns while an older one waits longer. */
   private static final long MOST_WAITED_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  /** A node that is cut off stops to answer well before the service may release its directories. */
+  private static final long TRUSTED_NANOS =
+      MetadataOptions.SHORTEST_RELEASE_AFTER.toNanos() * 2 / 3;
+
   private static final int MOST_COMMANDS = 10_000;
   private static final int NUMBERS = 20_000;
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final long CLOSE_SECONDS = 10;
 
-  /** The directories whose commands are sent. All methods are called with the lock held. */
+  /** The directories whose commands are sent. Its methods are called with the lock held. */
   interface Directories {
     boolean isEmpty();
 
@@ -57,6 +62,9 @@ final class CommandSender implements AutoCloseable {
 
     /** The service has told its time, in a call that took so long. Both are nanoseconds. */
     void heard(long time, long callNanos);
+
+    /** The service will never apply these commands. Called without the lock. */
+    void refused(Delegated commands);
 
     /** Others may have used the directories, so this node has none any more. */
     void lost();
@@ -125,6 +133,10 @@ final class CommandSender implements AutoCloseable {
   @GuardedBy("lock")
   private long lastCommand = System.nanoTime();
 
+  /** When the service last committed a batch. */
+  @GuardedBy("lock")
+  private long lastCommit = System.nanoTime();
+
   /** Nobody waits longer than this, by System.nanoTime; null: there is no such limit. */
   @GuardedBy("lock")
   private @Nullable Long lastWaits;
@@ -172,10 +184,10 @@ final class CommandSender implements AutoCloseable {
     return journalId;
   }
 
-  /** Whether the service knows that this node is not idle. */
+  /** Whether the service knows that this node is not idle, and keeps the directories for it. */
   @GuardedBy("lock")
   boolean isActive() {
-    return active;
+    return active && System.nanoTime() - lastCommit < TRUSTED_NANOS;
   }
 
   /** A command waits until the service knows that this node is not idle. */
@@ -258,7 +270,12 @@ final class CommandSender implements AutoCloseable {
   @GuardedBy("lock")
   void awaitCommit(long number, long start) {
     CommandQueue mine = queue;
-    while (mine == queue && mine.committed() < number) {
+    while (mine.committed() < number) {
+      if (mine != queue) {
+        throw new FsException(
+            Errno.EIO,
+            "the service has released this node's directories, and its last changes are lost: see the node's log");
+      }
       await(start);
     }
   }
@@ -387,6 +404,7 @@ final class CommandSender implements AutoCloseable {
       queue.end();
       journal.committed(queue.committed());
       active = !idle;
+      lastCommit = System.nanoTime();
       lastCommand = wakes ? System.nanoTime() : lastCommand;
       suspended = false;
       if (queue.isEmpty()) {
@@ -435,17 +453,38 @@ final class CommandSender implements AutoCloseable {
 
   /**
    * The service has closed the journal, so others may have used the directories: the lease ended
-   * while the node was idle, or somebody released the node.
+   * while the node was idle, or the node was away for too long.
    */
   @GuardedBy("lock")
-  private void startAgain() throws IOException {
-    if (queue.commands() > 0) {
-      LOG.error("{} changes are lost: the service was told to release this node", queue.commands());
+  private void startAgain() throws IOException, InterruptedException {
+    if (queue.commands() > 0 && !hasSalvaged()) {
+      return; // the batch is sent and refused again
     }
     LOG.info("Delegated directories were given to others");
     renewJournal();
     suspended = false;
     directories.lost();
+  }
+
+  /** Releases the lock for a while. */
+  @GuardedBy("lock")
+  @SuppressWarnings("WaitNotInLoop") // a pause, and sendAll() loops
+  private boolean hasSalvaged() throws InterruptedException {
+    suspended = true;
+    Delegated commands = queue.uncommitted().setNode(node).setJournal(journalId).build();
+    FsException failure;
+    lock.unlock();
+    try {
+      directories.refused(commands);
+      return true;
+    } catch (FsException e) {
+      failure = e;
+    } finally {
+      lock.lock();
+    }
+    refused(failure);
+    long unused = retry.awaitNanos(RETRY_NANOS);
+    return false;
   }
 
   @GuardedBy("lock")

@@ -26,9 +26,11 @@ public final class JournalReplay {
    * @return whether there were any commands. The node then has to join again, because they open
    *     files that nobody uses any more.
    */
-  public static boolean run(Service service, NodeId node, List<Path> journal) throws IOException {
+  public static boolean run(Service service, NodeId node, List<Path> journal, OwnRegions regions)
+      throws IOException {
     List<Delegated> left = CommandJournal.read(journal);
     int sent = 0;
+    boolean refused = false;
     while (sent < left.size()) {
       Delegated.Builder batch = left.get(sent).toBuilder();
       int bytes = batch.build().getSerializedSize();
@@ -43,24 +45,31 @@ public final class JournalReplay {
         }
         batch.addAllCommands(next.getCommandsList());
       }
-      send(service, batch);
+      refused |= !send(service, batch);
     }
-    send(service, Delegated.newBuilder().setNode(node.value()).setAllReturned(true));
+    boolean unused =
+        send(service, Delegated.newBuilder().setNode(node.value()).setAllReturned(true));
+    if (refused) {
+      new RefusedJournal(service, node.value(), regions).salvage(left);
+    }
     for (Path path : journal) {
       Files.deleteIfExists(path);
     }
     return !left.isEmpty();
   }
 
-  private static void send(Service service, Delegated.Builder batch) {
+  /** Returns false if the journal is closed. */
+  private static boolean send(Service service, Delegated.Builder batch) {
     try {
       service.send(Operation.newBuilder().setDelegated(batch));
+      return true;
     } catch (FsException e) {
       // EINVAL: a service of an older version, which delegates nothing.
       if (e.errno() != Errno.ENOENT && e.errno() != Errno.EINVAL) {
         throw e;
       }
       LOG.info("Commands of the last run were sent before, or came too late: {}", e.getMessage());
+      return false;
     }
   }
 

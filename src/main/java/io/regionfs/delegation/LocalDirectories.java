@@ -15,6 +15,7 @@ import io.regionfs.proto.Acquire;
 import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
+import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DelegatedPartQuery;
 import io.regionfs.proto.FileLock;
@@ -37,7 +38,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,8 +52,8 @@ import org.slf4j.LoggerFactory;
  *   <li>While the service has the node marked as idle, it may give the directories to others when
  *       the node's lease ends. So the first command after a rest waits until that has changed, and
  *       queries need the lease.
- *   <li>Otherwise the directories wait for the node, however long it is away. So commands return at
- *       once.
+ *   <li>Otherwise the directories wait for the node for minutes, so commands return at once. For a
+ *       node that is away longer, see {@link RefusedJournal}.
  *   <li>A directory is returned in this order: the kernel and this node drop what they have cached
  *       and cache no more; the directory leaves {@link #names}; the service commits the commands
  *       before the return, and the return. Until then, this node sends no command of its own that
@@ -83,7 +83,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
 
   private final Service service;
   private final int node;
-  private final Consumer<InodeId> regions;
+  private final OwnRegions regions;
   private final CommandSender sender;
   private final HeapLimit heap;
 
@@ -145,14 +145,13 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   /**
    * @param journal the paths of two files in a tmpfs
    * @param patience how long a call waits for the service; null: without limit
-   * @param regions makes the region of a new file, whose home is this host
    */
   public LocalDirectories(
       Service service,
       NodeId node,
       List<Path> journal,
       @Nullable Duration patience,
-      Consumer<InodeId> regions)
+      OwnRegions regions)
       throws IOException {
     this(service, node, journal, patience, regions, PAUSE, HeapLimit.ofProcess());
   }
@@ -166,7 +165,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       NodeId node,
       List<Path> journal,
       @Nullable Duration patience,
-      Consumer<InodeId> regions,
+      OwnRegions regions,
       Duration pause,
       HeapLimit heap)
       throws IOException {
@@ -203,6 +202,11 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     @Override
     public void heard(long time, long callNanos) {
       clock.heard(time, callNanos);
+    }
+
+    @Override
+    public void refused(Delegated commands) {
+      new RefusedJournal(service, node, regions).salvage(List.of(commands));
     }
 
     @Override
@@ -646,7 +650,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   private void makeRegion(Command command) {
     try {
       if (command.getOperation().getCreate().getHome() == node) {
-        regions.accept(new InodeId(command.getNewInode()));
+        regions.make(new InodeId(command.getNewInode()));
       }
     } catch (FsException e) {
       LOG.debug("The open that follows fails, too", e);

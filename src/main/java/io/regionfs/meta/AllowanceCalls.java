@@ -40,7 +40,7 @@ final class AllowanceCalls implements AllowanceService {
   public Allowance request(InodeId inode, long held, long least, long most) {
     Operation.Builder operation = Operations.requestAllowance(inode, held, least, most);
     operation.getRequestAllowanceBuilder().setHost(home.value());
-Allowance own = delegated.get().allow(operation.getRequestAllowance());
+    Allowance own = delegated.get().allow(operation.getRequestAllowance());
     return own != null ? own : send(operation);
   }
 

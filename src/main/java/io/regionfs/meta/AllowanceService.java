@@ -10,7 +10,8 @@ import java.util.function.ObjLongConsumer;
  */
 public interface AllowanceService {
   /**
-   * Asks how much memory this host may use for its part of a file. No other thread may ask for this file at the same time. EAGAIN if the host needs more, but is no primary of the file.
+   * Asks how much memory this host may use for its part of a file. No other thread may ask for this
+   * file at the same time. EAGAIN if the host needs more, but is no primary of the file.
    *
    * @param held bytes that the home uses now
    * @param least bytes that it needs; if this is {@code held}, the home gives back the rest

@@ -185,7 +185,7 @@ final class DelegationRecalls implements AutoCloseable {
             + directory
             + " is in use by node "
             + holder
-            + ", which is away and has not said what it changed there");
+            + ", which is away and has not said what it changed there: 'regionfs status' says when it is released");
   }
 
   private void ask(int holder, List<Long> directories, boolean forOthers)

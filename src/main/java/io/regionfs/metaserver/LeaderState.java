@@ -34,6 +34,7 @@ final class LeaderState implements AutoCloseable {
   private final ProxyOpens opens;
   private final DelegationRecalls delegations;
   private final AllowanceRecalls allowances;
+  private final AbsentHolders absent;
   private final AcquisitionPolicy acquisitions;
   private final Replica replica;
   private final InstantSource wall;
@@ -61,6 +62,7 @@ final class LeaderState implements AutoCloseable {
         new AcquisitionPolicy(replica, () -> nanos(clocks.lease()), options.sharedPause());
     this.delegations = new DelegationRecalls(term, replica, nodes, acquisitions::returned);
     this.allowances = new AllowanceRecalls(term, replica, nodes);
+    this.absent = new AbsentHolders(replica, proposals, clocks.lease(), options.releaseAfter());
     this.opens = new ProxyOpens(replica, proposals);
     this.caches =
         new CacheLeases(
@@ -114,6 +116,10 @@ final class LeaderState implements AutoCloseable {
 
   CacheLeases caches() {
     return caches;
+  }
+
+  AbsentHolders absent() {
+    return absent;
   }
 
   AllowanceRecalls allowances() {
@@ -293,7 +299,8 @@ final class LeaderState implements AutoCloseable {
       return; // nothing was applied
     }
     delegations.applied(command.getOperation());
-    if (command.getOperation().getDelegated().getAllReturned()) {
+    if (command.getOperation().getDelegated().getAllReturned()
+        || command.getOperation().hasSalvage()) {
       lookForUnsettled(); // files in delegated directories could not be settled before
     }
     caches.changed(command, reply, changes);
@@ -322,10 +329,11 @@ final class LeaderState implements AutoCloseable {
     }
   }
 
-  /** Ends memberships and sessions whose lease has expired. */
+  /** Ends memberships and sessions whose lease has expired, and delegations of lost nodes. */
   void sweep() {
     members.expireSilent();
     clients.sweep();
+    absent.sweep();
   }
 
   /** Ends the term: pending replies fail with {@link ReplicatedLog.NotLeading}. Does not wait. */

@@ -13,6 +13,8 @@ import java.time.Duration;
  * @param sessionLease how long the replies to a silent client are kept
  * @param sharedPause how long no node gets a directory for itself after another node needed it; the
  *     time grows while that happens again
+ * @param releaseAfter how long the directories of a node that ended in the middle of its work wait
+ *     for it
  */
 public record MetadataOptions(
     String clusterId,
@@ -20,10 +22,17 @@ public record MetadataOptions(
     Duration lease,
     Duration cacheLease,
     Duration sessionLease,
-    Duration sharedPause) {
+    Duration sharedPause,
+    Duration releaseAfter) {
   public static final Duration DEFAULT_LEASE = Duration.ofSeconds(10);
   public static final Duration DEFAULT_SESSION_LEASE = Duration.ofHours(1);
   public static final Duration DEFAULT_SHARED_PAUSE = Duration.ofSeconds(1);
+
+  /** Longer than the restart of a node, or a short outage of a network. */
+  public static final Duration DEFAULT_RELEASE_AFTER = Duration.ofMinutes(5);
+
+  /** A node that is cut off answers from its directories for less than this. */
+  public static final Duration SHORTEST_RELEASE_AFTER = Duration.ofSeconds(30);
 
   /**
    * A new leader may have to wait for one cache lease before it answers. Together with the election
@@ -56,6 +65,11 @@ public record MetadataOptions(
         lease,
         lease.dividedBy(CACHE_LEASES_PER_LEASE),
         DEFAULT_SESSION_LEASE,
-        sharedPause);
+        sharedPause,
+        DEFAULT_RELEASE_AFTER);
+  }
+
+  public MetadataOptions withReleaseAfter(Duration time) {
+    return new MetadataOptions(clusterId, name, lease, cacheLease, sessionLease, sharedPause, time);
   }
 }

@@ -112,6 +112,10 @@ final class RequestRouter {
           barrier.thenApply(passed -> now.members().space(request.getQuery().getSpaceAt()));
       case NODES -> barrier.thenApply(passed -> now.members().list());
       case SERVICE -> barrier.thenApply(passed -> report());
+      case FILE_COUNTS ->
+          barrier
+              .thenCompose(passed -> now.caches().answer(request))
+              .thenApply(now.absent()::withTimes);
       case QUOTAS -> barrier.thenApply(passed -> now.members().quotas(request.getQuery()));
       default -> barrier.thenCompose(passed -> now.caches().answer(request));
     };

@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Counts files by their {@link FileHealth}. The metadata service says where the files should be,
@@ -31,6 +32,7 @@ public final class HurtFiles {
   private final Map<Share, Long> counts = new HashMap<>();
   private final Map<Integer, Long> onlyAt = new HashMap<>();
   private final List<Integer> absentWithDirectories;
+  private final Map<Integer, Integer> releaseSeconds;
 
   /** The files of one health that are reported under one host. */
   private record Share(FileHealth health, int host) {}
@@ -45,6 +47,7 @@ public final class HurtFiles {
 
   HurtFiles(List<ClusterActivity.Host> hosts, FileGroups groups) {
     absentWithDirectories = groups.getAbsentWithDirectoriesList();
+    releaseSeconds = groups.getReleaseSecondsMap();
     Map<Integer, Long> uncopied = new HashMap<>();
     for (ClusterActivity.Host host : hosts) {
       Activity activity = host.activity();
@@ -128,5 +131,12 @@ public final class HurtFiles {
   /** Whether a host has ended while directories were delegated to it. */
   boolean holdsDirectories(NodeId host) {
     return absentWithDirectories.contains(host.value());
+  }
+
+  /**
+   * In how many seconds such a host's directories are released; null: an older service never does.
+   */
+  @Nullable Integer releaseSeconds(NodeId host) {
+    return releaseSeconds.get(host.value());
   }
 }

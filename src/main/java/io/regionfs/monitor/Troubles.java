@@ -120,11 +120,13 @@ public record Troubles(String service) {
                   + ShellWords.command("regionfs", "host", "forget", name)));
     }
     if (files.holdsDirectories(host.id())) {
+      Integer seconds = files.releaseSeconds(host.id());
       found.add(
           new Trouble(
               name,
-              "is down: the directories that it was changing cannot be used",
-              "mount there again, with the same --state-dir; if the host is lost, run: "
+              "is down: the directories that it was changing cannot be used"
+                  + (seconds == null ? "" : " until it is back, or for " + seconds + " s more"),
+              "mount there again, with the same --state-dir; to give up its last changes now, run: "
                   + ShellWords.command("regionfs", "meta", "release", name, "--meta", service)));
     }
     long lost = files.at(host.id(), FileHealth.LOST);

@@ -80,7 +80,7 @@ class DelegationIT extends SharedCluster {
   @Test
   void aHostThatWillNotComeBackIsReleased() throws Exception {
     Path seen = cluster.mnt(2).resolve("lost");
-    makeFilesAndKill("lost");
+    List<String> made = new ArrayList<>(makeFilesAndKill("lost"));
     assertThatThrownBy(() -> names(seen))
         .isInstanceOf(FileSystemException.class)
         .hasMessageContaining("Input/output error");
@@ -91,6 +91,20 @@ class DelegationIT extends SharedCluster {
     assertThat(names(seen)).contains("file-0");
     cluster.cluster("start", 1).succeeded();
     assertThat(names(cluster.mnt(1).resolve("lost"))).isEqualTo(names(seen));
+    List<Path> kept = new ArrayList<>();
+    for (String name : names(cluster.mnt(2))) {
+      if (name.startsWith("lost+found-")) {
+        Path found = cluster.mnt(2).resolve(name);
+        names(found).forEach(file -> kept.add(found.resolve(file)));
+      }
+    }
+    made.removeAll(names(seen));
+    for (String name : made) {
+      assertThat(kept)
+          .filteredOn(file -> file.toString().endsWith("-" + name))
+          .singleElement()
+          .satisfies(file -> assertThat(file).hasContent("text of " + name));
+    }
   }
 
   /**

@@ -44,7 +44,7 @@ class AcquiredMetadataTest extends MetadataContract {
   protected AutoCloseable joined(MetadataClient metadata, NodeId node) throws IOException {
     List<Path> journal = List.of(directory.resolve(node + ".0"), directory.resolve(node + ".1"));
     LocalDirectories local =
-        new LocalDirectories(metadata.delegationService(), node, journal, null, inode -> {});
+        new LocalDirectories(metadata.delegationService(), node, journal, null, new FakeRegions());
     Host host = new Host(metadata, local);
     hosts.add(host);
     if (hosts.size() > 2) { // one that joins again

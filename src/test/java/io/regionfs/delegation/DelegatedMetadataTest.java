@@ -27,7 +27,7 @@ class DelegatedMetadataTest extends MetadataContract {
   protected AutoCloseable joined(MetadataClient metadata, NodeId node) throws IOException {
     List<Path> journal = List.of(directory.resolve(node + ".0"), directory.resolve(node + ".1"));
     LocalDirectories local =
-        new LocalDirectories(metadata.delegationService(), node, journal, null, inode -> {});
+        new LocalDirectories(metadata.delegationService(), node, journal, null, new FakeRegions());
     local.start();
     metadata.delegate(local);
     return local;

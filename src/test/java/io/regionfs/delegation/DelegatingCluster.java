@@ -67,6 +67,9 @@ final class DelegatingCluster implements AutoCloseable {
   private final List<Node> nodes = new ArrayList<>();
   private RpcServer server;
 
+  /** The memory of each host, which outlives its node. */
+  private final Map<String, FakeRegions> memories = new ConcurrentHashMap<>();
+
   /**
    * @param directory for the journals
    */
@@ -78,10 +81,14 @@ final class DelegatingCluster implements AutoCloseable {
    * @param directory for the journals
    */
   DelegatingCluster(Path directory, Duration lease) throws IOException {
+    this(directory, lease, MetadataOptions.DEFAULT_RELEASE_AFTER);
+  }
+
+  DelegatingCluster(Path directory, Duration lease, Duration releaseAfter) throws IOException {
     this.directory = directory;
     this.service =
         new MetadataService(
-            new MetadataOptions("cluster-x", "here", lease, PAUSE),
+            new MetadataOptions("cluster-x", "here", lease, PAUSE).withReleaseAfter(releaseAfter),
             replica,
             log,
             null,
@@ -167,7 +174,8 @@ final class DelegatingCluster implements AutoCloseable {
 
     private LocalDirectories delegate() throws IOException {
       List<Path> journal = List.of(directory.resolve(name + ".0"), directory.resolve(name + ".1"));
-      if (JournalReplay.run(metadata.delegationService(), membership.node(), journal)) {
+      memory().listener = file -> regions.put(file, journalBytes());
+      if (JournalReplay.run(metadata.delegationService(), membership.node(), journal, memory())) {
         membership.joinAgain();
       }
       LocalDirectories directories =
@@ -176,12 +184,16 @@ final class DelegatingCluster implements AutoCloseable {
               membership.node(),
               journal,
               null,
-              file -> regions.put(file, journalBytes()),
+              memory(),
               PAUSE,
               heap.limit);
       directories.start();
       metadata.delegate(directories);
       return directories;
+    }
+
+    FakeRegions memory() {
+      return memories.computeIfAbsent(name, unused -> new FakeRegions());
     }
 
     long journalBytes() {
@@ -225,11 +237,15 @@ final class DelegatingCluster implements AutoCloseable {
     public void leaseLost() {}
 
     /** Ends the node as SIGKILL does: what the service has not heard stays in the journal. */
-    Node killAndRestart() throws IOException {
+    void kill() {
       nodes.remove(this);
       answers.close();
       metadata.close();
       end();
+    }
+
+    Node killAndRestart() throws IOException {
+      kill();
       return node(name, local != null);
     }
 

@@ -246,7 +246,13 @@ class NoStaleReadTest {
     Random random = new Random(seed);
     MetadataOptions options =
         new MetadataOptions(
-            "cluster", "here", LEASE, CACHE_LEASE, Duration.ofHours(1), Duration.ofSeconds(1));
+            "cluster",
+            "here",
+            LEASE,
+            CACHE_LEASE,
+            Duration.ofHours(1),
+            Duration.ofSeconds(1),
+            MetadataOptions.DEFAULT_RELEASE_AFTER);
     log.elect(true, 1, "");
     ExecutorService threads = Executors.newCachedThreadPool();
     try (MetadataService service =

@@ -81,9 +81,11 @@ class TroublesTest {
     FileLayout striped = AT_A.toBuilder().addStripeHosts(1).addStripeHosts(2).build();
     List<Host> hosts = List.of(up("a"), down("b"));
     assertThat(of(hosts, files(1, striped))).containsExactly("b: is down: 1 file cannot be read");
-    FileGroups held = FileGroups.newBuilder().addAbsentWithDirectories(2).build();
+    FileGroups held =
+        FileGroups.newBuilder().addAbsentWithDirectories(2).putReleaseSeconds(2, 290).build();
     assertThat(texts(hosts, new HurtFiles(hosts, held), SERVICE))
-        .containsExactly("b: is down: the directories that it was changing cannot be used");
+        .containsExactly(
+            "b: is down: the directories that it was changing cannot be used until it is back, or for 290 s more");
   }
 
   @Test

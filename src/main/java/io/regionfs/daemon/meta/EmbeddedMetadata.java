@@ -8,6 +8,7 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcTransport;
@@ -86,7 +87,11 @@ public final class EmbeddedMetadata implements AutoCloseable {
         lifetimes.add(
             "metadata service",
             MetadataReplica.open(
-                MetadataReplica.alone(directory, identity.at(text)), text, recalls, registry));
+                MetadataReplica.alone(directory, identity.at(text)),
+                text,
+                MetadataOptions.DEFAULT_RELEASE_AFTER,
+                recalls,
+                registry));
     LocalTransport local = lifetimes.add("local calls", new LocalTransport());
     lifetimes.add("local metadata", local.serve(address, replica));
     RpcClient client = lifetimes.add("metadata calls", local.client(address));

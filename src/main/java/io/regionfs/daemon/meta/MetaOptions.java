@@ -1,6 +1,7 @@
 package io.regionfs.daemon.meta;
 
 import io.regionfs.client.Addresses;
+import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param peers all replicas, including this one
  * @param joins whether the replica waits until an existing cluster adds it
  * @param electionTimeout how long the leader may be silent before the replicas elect another
+ * @param releaseAfter how long the delegated directories of a lost host wait for it
  * @param leaseReads see the description of the option
  * @param minFreeBytes with less free disk space, the service is read-only
  * @param metrics the address for Prometheus; null: there are no metrics
@@ -28,6 +30,7 @@ public record MetaOptions(
     InetSocketAddress listen,
     Path stateDirectory,
     Duration electionTimeout,
+    Duration releaseAfter,
     boolean leaseReads,
     boolean fsync,
     long minFreeBytes,
@@ -37,6 +40,7 @@ public record MetaOptions(
     @Nullable Path secretFile) {
   private static final Duration SHORTEST_TIMEOUT = Duration.ofMillis(100);
   private static final Duration LONGEST_TIMEOUT = Duration.ofMinutes(1);
+  private static final Duration LONGEST_RELEASE_AFTER = Duration.ofDays(365);
 
   public MetaOptions {
     peers.check(id, listen, joins);
@@ -44,6 +48,11 @@ public record MetaOptions(
         || electionTimeout.compareTo(LONGEST_TIMEOUT) > 0) {
       throw new IllegalArgumentException(
           "--election-timeout must be 100 to 60000 ms: " + electionTimeout.toMillis());
+    }
+    if (releaseAfter.compareTo(MetadataOptions.SHORTEST_RELEASE_AFTER) < 0
+        || releaseAfter.compareTo(LONGEST_RELEASE_AFTER) > 0) {
+      throw new IllegalArgumentException(
+          "--release-after must be 30 to 31536000 seconds (a year): " + releaseAfter.toSeconds());
     }
   }
 
@@ -57,6 +66,7 @@ public record MetaOptions(
     words.addAll(List.of("--listen", Addresses.text(listen)));
     words.addAll(List.of("--state-dir", stateDirectory.toString()));
     words.addAll(List.of("--election-timeout", Long.toString(electionTimeout.toMillis())));
+    words.addAll(List.of("--release-after", Long.toString(releaseAfter.toSeconds())));
     if (leaseReads) {
       words.add("--lease-reads");
     }

@@ -41,7 +41,11 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private MetadataReplica(
-      RaftOptions options, String name, RpcTransport recalls, MeterRegistry registry)
+      RaftOptions options,
+      String name,
+      Duration releaseAfter,
+      RpcTransport recalls,
+      MeterRegistry registry)
       throws IOException {
     System.setProperty(OLD_MESSAGES, "");
     log = lifetimes.add("log", RaftLog.open(options, replica));
@@ -50,7 +54,8 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
         lifetimes.add(
             "service",
             new MetadataService(
-                new MetadataOptions(options.clusterId(), name, MetadataOptions.DEFAULT_LEASE),
+                new MetadataOptions(options.clusterId(), name, MetadataOptions.DEFAULT_LEASE)
+                    .withReleaseAfter(releaseAfter),
                 replica,
                 log,
                 log,
@@ -83,9 +88,13 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
    */
   @MustBeClosed
   public static MetadataReplica open(
-      RaftOptions options, String name, RpcTransport recalls, MeterRegistry registry)
+      RaftOptions options,
+      String name,
+      Duration releaseAfter,
+      RpcTransport recalls,
+      MeterRegistry registry)
       throws IOException {
-    return new MetadataReplica(options, name, recalls, registry);
+    return new MetadataReplica(options, name, releaseAfter, recalls, registry);
   }
 
   /** The options for a replica of a service with several replicas. */

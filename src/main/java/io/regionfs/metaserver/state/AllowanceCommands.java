@@ -1,15 +1,15 @@
 package io.regionfs.metaserver.state;
 
-import java.util.stream.IntStream;
-import io.regionfs.proto.PartAllowance;
-import io.regionfs.model.NodeId;
 import io.regionfs.model.Errno;
+import io.regionfs.model.NodeId;
 import io.regionfs.proto.Allowance;
 import io.regionfs.proto.AllowanceList;
 import io.regionfs.proto.AllowancesQuery;
+import io.regionfs.proto.PartAllowance;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.RequestAllowance;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Decides how much memory homes may use for files whose memory is limited by a quota. */
@@ -155,7 +155,7 @@ public final class AllowanceCommands {
     return quotas.allowances().ahead().stream()
         .map(inodes::get)
         .filter(this::isAheadAtLivingHost)
-.anyMatch(
+        .anyMatch(
             inode -> quotas.quotas(inode.quota, inode.uid).stream().anyMatch(limiting::contains));
   }
 

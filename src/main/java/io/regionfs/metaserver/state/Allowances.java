@@ -45,7 +45,10 @@ final class Allowances {
   /** Removes the entry if it says no more than the attributes do. */
   private void tidy(Inode inode) {
     FileAllowance entry = byInode.get(inode.id);
-    if (entry != null && entry.parts().isEmpty() && !inode.isAtHome() && entry.bytes() == inode.allocatedBytes()) {
+    if (entry != null
+        && entry.parts().isEmpty()
+        && !inode.isAtHome()
+        && entry.bytes() == inode.allocatedBytes()) {
       byInode.remove(inode.id);
     }
   }
@@ -72,7 +75,9 @@ final class Allowances {
   }
 
   void restore(SnapshotAllowance record) {
-    byInode.put(record.getInode(), new FileAllowance(record.getBytes(), record.getAhead(), record.getPartsList()));
+    byInode.put(
+        record.getInode(),
+        new FileAllowance(record.getBytes(), record.getAhead(), record.getPartsList()));
   }
 
   List<SnapshotAllowance> records() {
@@ -83,7 +88,8 @@ final class Allowances {
                 SnapshotAllowance.newBuilder()
                     .setInode(inode)
                     .setBytes(entry.bytes())
-                    .setAhead(entry.ahead()).addAllParts(entry.parts())
+                    .setAhead(entry.ahead())
+                    .addAllParts(entry.parts())
                     .build()));
     return records;
   }

@@ -3,6 +3,7 @@ package io.regionfs.metaserver.state;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
+import io.regionfs.model.InodeId;
 import io.regionfs.proto.Acquire;
 import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Command;
@@ -51,6 +52,9 @@ final class DelegatedCommands {
    * @param revision of the batch, which counts for all commands in it
    */
   Reply run(Delegated batch, boolean living, int revision) {
+    if (batch.getIfAbsent() && living) {
+      return FixedReplies.DONE;
+    }
     if (batch.getJournal() == 0) {
       returnOfEarlierRun(batch);
       return FixedReplies.DONE;
@@ -205,6 +209,10 @@ final class DelegatedCommands {
         add(held, rename.getNewParent(), rename.getNewName());
       }
       case ACQUIRE -> held.addAll(heldWithin(operation.getAcquire()));
+      case SALVAGE -> {
+        add(held, InodeId.ROOT.value(), SalvageCommand.directoryOf(operation.getSalvage()));
+        NamedInodes.of(operation).forEach(inode -> add(held, inode));
+      }
       case OPEN_FILES -> {} // it leaves out what is delegated
       case SET_QUOTA -> {} // the leader recalls everything below the directory afterwards
       default -> NamedInodes.of(operation).forEach(inode -> add(held, inode));

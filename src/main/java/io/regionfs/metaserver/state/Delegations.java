@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.model.Errno;
 import io.regionfs.proto.SnapshotDelegations;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -104,6 +105,15 @@ public final class Delegations {
         .filter(holder -> holder.journal != 0 && !holder.idle)
         .map(holder -> holder.node)
         .toList();
+  }
+
+  /** The last command of a closed journal that was applied. ENOENT if that is not known. */
+  long lastOfClosed(int node, long journal) {
+    Holder holder = holders.get(node);
+    if (holder == null || holder.journal != 0 || holder.closedJournal != journal) {
+      throw new RefusedException(Errno.ENOENT, "not the node's last journal, or not closed");
+    }
+    return holder.last;
   }
 
   Holder holderOf(int node) {

@@ -1,9 +1,9 @@
 package io.regionfs.metaserver.state;
 
-import java.util.List;
-import java.util.Collections;
-import java.util.ArrayList;
 import io.regionfs.proto.PartAllowance;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 
 /**
  * How much memory the primaries of a file's parts may use for it.

@@ -145,7 +145,7 @@ final class LayoutCommands {
       requireOfAll(AddNode::getKnowsLayouts, "does not know files with such a layout");
     }
     inodes.setLayout(file, next.withVersion(before.version() + 1));
- inodes.quotas().layoutChanged(file, before);
+    inodes.quotas().layoutChanged(file, before);
     return FixedReplies.attributes(file);
   }
 

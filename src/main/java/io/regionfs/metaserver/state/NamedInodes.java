@@ -3,6 +3,7 @@ package io.regionfs.metaserver.state;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
+import io.regionfs.proto.SalvagedFile;
 import java.util.List;
 
 /**
@@ -39,6 +40,8 @@ public final class NamedInodes {
       case MOVE_FILE -> List.of(operation.getMoveFile().getInode());
       case SET_COPIES -> List.of(operation.getSetCopies().getInode());
       case TAKE_HOME -> List.of(operation.getTakeHome().getInode());
+      case SALVAGE ->
+          operation.getSalvage().getFilesList().stream().map(SalvagedFile::getInode).toList();
       case SET_QUOTA -> List.of(operation.getSetQuota().getDirectory());
       // These begin, carry on and end delegations.
       case ACQUIRE, DELEGATED, RESERVE_INODES -> List.of();

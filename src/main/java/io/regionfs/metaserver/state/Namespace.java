@@ -182,6 +182,7 @@ public final class Namespace {
       case SET_QUOTA -> quotas.set(operation.getSetQuota());
       case REPAIR_QUOTAS -> QuotaCheck.run(inodes, true);
       case REQUEST_ALLOWANCE -> allowances.request(operation.getRequestAllowance());
+      case SALVAGE -> new SalvageCommand(inodes, names).run(operation.getSalvage(), now);
       case OPERATION_NOT_SET -> FixedReplies.refusal(Errno.EINVAL, "unknown operation");
     };
   }

@@ -1,8 +1,8 @@
 package io.regionfs.metaserver.state;
 
-import io.regionfs.model.Layout;
 import io.regionfs.metaserver.state.Quota.Use;
 import io.regionfs.model.Errno;
+import io.regionfs.model.Layout;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

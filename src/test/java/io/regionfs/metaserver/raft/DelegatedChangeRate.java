@@ -2,6 +2,7 @@ package io.regionfs.metaserver.raft;
 
 import com.google.protobuf.ByteString;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.regionfs.delegation.FakeRegions;
 import io.regionfs.delegation.LocalDirectories;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
@@ -68,7 +69,7 @@ public final class DelegatedChangeRate {
               membership.node(),
               List.of(journals.resolve(name + ".0"), journals.resolve(name + ".1")),
               null,
-              inode -> {});
+              new FakeRegions());
       local.start();
       metadata.delegate(local);
       membership.start(() -> new Membership.Load(1000, 10, 1, "soft"), this);

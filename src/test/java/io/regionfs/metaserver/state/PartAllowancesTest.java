@@ -1,22 +1,23 @@
 package io.regionfs.metaserver.state;
 
-import org.junit.jupiter.api.Test;
-import java.util.List;
-import io.regionfs.proto.Settle;
-import io.regionfs.proto.RequestAllowance;
-import io.regionfs.proto.Reply;
-import io.regionfs.proto.Query;
-import io.regionfs.proto.Operation;
-import io.regionfs.proto.FileType;
-import io.regionfs.proto.ChangeLayout;
-import io.regionfs.proto.AllowancesQuery;
-import io.regionfs.meta.Messages;
-import io.regionfs.model.NodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.Errno;
-import static io.regionfs.metaserver.state.Tree.inode;
 import static io.regionfs.metaserver.state.Tree.ROOT;
+import static io.regionfs.metaserver.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.meta.Messages;
+import io.regionfs.model.Errno;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.AllowancesQuery;
+import io.regionfs.proto.ChangeLayout;
+import io.regionfs.proto.FileType;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Query;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.RequestAllowance;
+import io.regionfs.proto.Settle;
+import java.util.List;
+import org.junit.jupiter.api.Test;
 
 /** A quota counts the memory of every part of a file. */
 class PartAllowancesTest {
@@ -72,12 +73,16 @@ class PartAllowancesTest {
 
   private void change(NodeId by, Layout next) {
     ChangeLayout.Builder change =
-        ChangeLayout.newBuilder().setInode(file).setNode(by.value()).setLayout(Messages.layout(next));
+        ChangeLayout.newBuilder()
+            .setInode(file)
+            .setNode(by.value())
+            .setLayout(Messages.layout(next));
     assertThat(tree.run(Operation.newBuilder().setChangeLayout(change)).getDetail()).isEmpty();
   }
 
   private long used() {
-    assertThat(QuotaCheck.run(tree.namespace.inodes(), false).getQuotasChecked().getDifferencesList())
+    assertThat(
+            QuotaCheck.run(tree.namespace.inodes(), false).getQuotasChecked().getDifferencesList())
         .isEmpty();
     return tree.namespace.inodes().quotas().ofDirectory(limited).bytes;
   }

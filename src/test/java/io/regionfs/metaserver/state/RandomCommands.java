@@ -218,12 +218,15 @@ final class RandomCommands {
                   return Operation.newBuilder().setSetQuota(quota).build();
                 });
     Arbitrary<Operation> request =
-        Combinators.combine(INODE, NUMBER, NUMBER, NUMBER, Arbitraries.of(0, 1, 2)) .as( (inode, held, more, ahead, host) ->
+        Combinators.combine(INODE, NUMBER, NUMBER, NUMBER, Arbitraries.of(0, 1, 2))
+            .as(
+                (inode, held, more, ahead, host) ->
                     Operation.newBuilder()
                         .setRequestAllowance(
                             RequestAllowance.newBuilder()
                                 .setInode(inode)
-                                .setHost(host).setHeld(held)
+                                .setHost(host)
+                                .setHeld(held)
                                 .setLeast(held + more)
                                 .setMost(held + more + ahead))
                         .build());

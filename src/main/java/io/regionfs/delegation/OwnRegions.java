@@ -1,0 +1,13 @@
+package io.regionfs.delegation;
+
+import io.regionfs.model.InodeId;
+import java.util.OptionalLong;
+
+/** The regions of files in delegated directories whose home is this host. */
+public interface OwnRegions {
+  /** Makes the region of a new file. */
+  void make(InodeId file);
+
+  /** The memory that a file uses; empty if this host has no region of it. */
+  OptionalLong allocatedBytes(InodeId file);
+}

@@ -1,0 +1,185 @@
+package io.regionfs.delegation;
+
+import com.google.protobuf.ByteString;
+import io.regionfs.meta.DelegatedDirectories.Service;
+import io.regionfs.metaserver.state.NamedInodes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.proto.Command;
+import io.regionfs.proto.Create;
+import io.regionfs.proto.Delegated;
+import io.regionfs.proto.Link;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Rename;
+import io.regionfs.proto.Salvage;
+import io.regionfs.proto.Salvaged;
+import io.regionfs.proto.SalvagedFile;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Deals with commands that came too late, because the service has released this node's directories.
+ * They are never applied, since others may have changed the directories. The log lists them, and
+ * the service gives the files that they made new names.
+ */
+final class RefusedJournal {
+  private static final Logger LOG = LoggerFactory.getLogger(RefusedJournal.class);
+
+  /** With the longest names, so many fit into one message. */
+  private static final int FILES_AT_ONCE = 64;
+
+  private static final Set<Errno> PASSING =
+      Set.of(Errno.ETIMEDOUT, Errno.ENOTCONN, Errno.EINTR, Errno.ENOSPC);
+
+  private final Service service;
+  private final int home;
+  private final OwnRegions regions;
+
+  /** A name in a directory. */
+  private record Place(long parent, ByteString name) {}
+
+  RefusedJournal(Service service, int home, OwnRegions regions) {
+    this.service = service;
+    this.home = home;
+    this.regions = regions;
+  }
+
+  /**
+   * Repeating this does no harm.
+   *
+   * @param batches of one journal, at least one; the service may have applied the first commands
+   * @throws FsException if the service does not answer
+   */
+  void salvage(List<Delegated> batches) {
+    SortedMap<Long, Command> refused = new TreeMap<>();
+    for (Delegated batch : batches) {
+      for (int i = 0; i < batch.getCommandsCount(); i++) {
+        refused.put(batch.getFirst() + i, batch.getCommands(i));
+      }
+    }
+    List<SalvagedFile> files = filesOf(refused);
+    long last = 0;
+    String directory = "";
+    try {
+      for (int from = 0; from == 0 || from < files.size(); from += FILES_AT_ONCE) {
+        Salvaged done =
+            send(batches.get(0), files.subList(from, Math.min(files.size(), from + FILES_AT_ONCE)));
+        last = done.getLast();
+        directory = done.getDirectory().isEmpty() ? directory : done.getDirectory();
+      }
+      report(refused, last, "was not applied");
+    } catch (FsException e) {
+      if (PASSING.contains(e.errno())) {
+        throw e;
+      }
+      report(refused, last, "may not have been applied");
+      if (!files.isEmpty()) {
+        LOG.error(
+            "The bytes of inodes {} stay in this host's memory directory, perhaps without a name: {}",
+            files.stream().map(SalvagedFile::getInode).toList(),
+            e.getMessage());
+      }
+    }
+    if (!directory.isEmpty()) {
+      LOG.error("The files that these changes made are in /{} of the filesystem", directory);
+    }
+  }
+
+  private Salvaged send(Delegated refused, List<SalvagedFile> files) {
+    Salvage.Builder salvage =
+        Salvage.newBuilder()
+            .setNode(refused.getNode())
+            .setJournal(refused.getJournal())
+            .setHome(home)
+            .addAllFiles(files);
+    return service.send(Operation.newBuilder().setSalvage(salvage)).getSalvaged();
+  }
+
+  /** The files here that the commands made or opened for writing, and that are not removed. */
+  private List<SalvagedFile> filesOf(SortedMap<Long, Command> refused) {
+    List<SalvagedFile.Builder> files = new ArrayList<>();
+    Map<Place, SalvagedFile.Builder> made = new HashMap<>();
+    for (Map.Entry<Long, Command> numbered : refused.entrySet()) {
+      Command command = numbered.getValue();
+      Operation operation = command.getOperation();
+      Create create = operation.getCreate();
+      long inode =
+          operation.getOpen().getWrite() ? operation.getOpen().getInode() : command.getNewInode();
+      OptionalLong bytes =
+          inode == 0 ? OptionalLong.empty() : regions.allocatedBytes(new InodeId(inode));
+      if (bytes.isPresent()) {
+        SalvagedFile.Builder file =
+            SalvagedFile.newBuilder()
+                .setCommand(numbered.getKey())
+                .setInode(inode)
+                .setAllocatedBytes(bytes.getAsLong());
+        files.add(file);
+        if (operation.hasCreate()) {
+          made.put(new Place(create.getParent(), create.getName()), file.setCreate(create));
+        }
+      } else if (operation.hasRename()) {
+        follow(operation.getRename(), made);
+      }
+    }
+    return files.stream().map(SalvagedFile.Builder::build).toList();
+  }
+
+  /** Programs write under a temporary name, and users look for the final one. */
+  private static void follow(Rename rename, Map<Place, SalvagedFile.Builder> made) {
+    SalvagedFile.Builder file = made.remove(new Place(rename.getOldParent(), rename.getOldName()));
+    if (file != null) {
+      file.getCreateBuilder().setName(rename.getNewName());
+      made.put(new Place(rename.getNewParent(), rename.getNewName()), file);
+    }
+  }
+
+  private static void report(SortedMap<Long, Command> refused, long last, String fate) {
+    for (Command command : refused.tailMap(last + 1).values()) {
+      String change = describe(command);
+      if (change != null) {
+        LOG.error("This node's directories were released, so a change {}: {}", fate, change);
+      }
+    }
+  }
+
+  /** Null for a command that users do not miss. */
+  private static @Nullable String describe(Command command) {
+    Operation operation = command.getOperation();
+    Create create = operation.getCreate();
+    Link link = operation.getLink();
+    Rename rename = operation.getRename();
+    return switch (operation.getOperationCase()) {
+      case CREATE ->
+          "create "
+              + name(create.getParent(), create.getName())
+              + " as inode "
+              + command.getNewInode();
+      case LINK ->
+          "link inode " + link.getInode() + " as " + name(link.getParent(), link.getName());
+      case REMOVE ->
+          "remove " + name(operation.getRemove().getParent(), operation.getRemove().getName());
+      case RENAME ->
+          "rename "
+              + name(rename.getOldParent(), rename.getOldName())
+              + " to "
+              + name(rename.getNewParent(), rename.getNewName());
+      case SET_ATTRIBUTES, SET_XATTR, REMOVE_XATTR ->
+          "change attributes of inode " + NamedInodes.of(operation).get(0);
+      default -> null;
+    };
+  }
+
+  private static String name(long parent, ByteString name) {
+    return "'" + name.toStringUtf8() + "' in directory " + parent;
+  }
+}

@@ -1,0 +1,90 @@
+package io.regionfs.metaserver;
+
+import io.regionfs.metaserver.state.Namespace;
+import io.regionfs.metaserver.state.Replica;
+import io.regionfs.proto.Delegated;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Reply;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Releases the delegated directories of nodes that ended in the middle of their work and have not
+ * come back in time. Each leader counts the time anew, because a node cannot come back while the
+ * service is away. Safe for use by many threads.
+ */
+final class AbsentHolders {
+  private static final Logger LOG = LoggerFactory.getLogger(AbsentHolders.class);
+
+  private final Replica replica;
+  private final Proposals proposals;
+  private final InstantSource clock;
+  private final Duration releaseAfter;
+
+  /** When the directories of each absent holder are released. */
+  private final Map<Integer, Instant> due = new ConcurrentHashMap<>();
+
+  /**
+   * @param clock must not jump
+   */
+  AbsentHolders(Replica replica, Proposals proposals, InstantSource clock, Duration releaseAfter) {
+    this.replica = replica;
+    this.proposals = proposals;
+    this.clock = clock;
+    this.releaseAfter = releaseAfter;
+  }
+
+  /** To be called several times within a node's lease. A release that fails is repeated. */
+  void sweep() {
+    List<Integer> absent = replica.read(AbsentHolders::absent);
+    due.keySet().retainAll(absent);
+    Instant now = clock.instant();
+    for (int node : absent) {
+      if (!now.isBefore(due.computeIfAbsent(node, unused -> now.plus(releaseAfter)))) {
+        release(node);
+      }
+    }
+  }
+
+  private static List<Integer> absent(Namespace names) {
+    return names
+        .inodes()
+        .delegations()
+        .nodes()
+        .filter(node -> !names.nodes().isLiving(node))
+        .boxed()
+        .toList();
+  }
+
+  private void release(int node) {
+    LOG.warn(
+        "Node {} has been away for {} s: releasing its directories without its last changes",
+        node,
+        releaseAfter.toSeconds());
+    Delegated.Builder all =
+        Delegated.newBuilder().setNode(node).setAllReturned(true).setIfAbsent(true);
+    boolean unused =
+        proposals.proposeIf(Operation.newBuilder().setDelegated(all).build(), () -> true);
+  }
+
+  /** Adds to the counts of files how long the directories of absent nodes still wait. */
+  Reply withTimes(Reply counts) {
+    List<Integer> absent = counts.getFileGroups().getAbsentWithDirectoriesList();
+    if (absent.isEmpty()) {
+      return counts;
+    }
+    Reply.Builder reply = counts.toBuilder();
+    Instant now = clock.instant();
+    for (int node : absent) {
+      Duration left = Duration.between(now, due.getOrDefault(node, now.plus(releaseAfter)));
+      reply.getFileGroupsBuilder().putReleaseSeconds(node, (int) Math.max(0, left.toSeconds()));
+    }
+    return reply.build();
+  }
+}

@@ -1,0 +1,111 @@
+package io.regionfs.metaserver.state;
+
+import com.google.protobuf.ByteString;
+import io.regionfs.model.Errno;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.proto.Create;
+import io.regionfs.proto.FileType;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Salvage;
+import io.regionfs.proto.Salvaged;
+import io.regionfs.proto.SalvagedFile;
+
+/**
+ * Gives names to the files that a host made after the last command that the service has of it, when
+ * the host returns after its directories were released. The files go to a new directory in the
+ * root, because others may have used their names and directories since.
+ */
+final class SalvageCommand {
+  private static final int PRIVATE = 0700;
+  private static final int PERMISSIONS = 0777;
+
+  private final Inodes inodes;
+  private final NameCommands names;
+
+  SalvageCommand(Inodes inodes, NameCommands names) {
+    this.inodes = inodes;
+    this.names = names;
+  }
+
+  /** Other users cannot guess the name, so they cannot have made the directory. */
+  static ByteString directoryOf(Salvage salvage) {
+    return ByteString.copyFromUtf8("lost+found-" + Long.toHexString(salvage.getJournal()));
+  }
+
+  /** The files exist already, so no quota refuses them. */
+  Reply run(Salvage salvage, Stamp now) {
+    long last = inodes.delegations().lastOfClosed(salvage.getNode(), salvage.getJournal());
+    Salvaged.Builder result = Salvaged.newBuilder().setLast(last);
+    inodes.quotas().enforce(false);
+    try {
+      for (SalvagedFile file : salvage.getFilesList()) {
+        if (file.getCommand() > last && file.hasCreate()) {
+          keep(salvage, file, now);
+          result.setDirectory(directoryOf(salvage).toStringUtf8());
+        } else if (file.getCommand() > last) {
+          written(salvage, file);
+        }
+      }
+    } finally {
+      inodes.quotas().enforce(true);
+    }
+    return Reply.newBuilder().setSalvaged(result).build();
+  }
+
+  private void keep(Salvage salvage, SalvagedFile file, Stamp now) {
+    if (file.getInode() <= InodeId.ROOT.value() || file.getInode() > inodes.lastId()) {
+      throw new RefusedException(Errno.EINVAL, "inode " + file.getInode() + " was not reserved");
+    }
+    if (inodes.find(file.getInode()) != null) {
+      return;
+    }
+    Create made = file.getCreate();
+    ByteString name = ByteString.copyFromUtf8(file.getInode() + "-").concat(made.getName());
+    Create create =
+        Create.newBuilder()
+            .setParent(directory(salvage, now))
+            .setName(name.substring(0, Math.min(name.size(), Name.MAX_BYTES)))
+            .setType(FileType.FILE_TYPE_FILE)
+            .setMode(made.getMode() & ~made.getUmask() & PERMISSIONS)
+            .setUid(made.getUid())
+            .setGid(made.getGid())
+            .setHome(salvage.getHome())
+            .build();
+    Reply unused = names.create(create, file::getInode, now);
+    written(salvage, file);
+  }
+
+  /** The directories that protected the files are not there, so this one is private. */
+  private long directory(Salvage salvage, Stamp now) {
+    Directory root = inodes.directory(InodeId.ROOT.value());
+    Entry known = root.find(directoryOf(salvage));
+    if (known != null) {
+      return known.inode;
+    }
+    Create create =
+        Create.newBuilder()
+            .setParent(root.id)
+            .setName(directoryOf(salvage))
+            .setType(FileType.FILE_TYPE_DIRECTORY)
+            .setMode(PRIVATE)
+            .setUid(root.uid)
+            .setGid(root.gid)
+            .build();
+    return names.create(create, () -> inodes.nextId(0), now).getAttributes().getInode();
+  }
+
+  /** Only the home knows the size and the times. The leader asks it. */
+  private void written(Salvage salvage, SalvagedFile written) {
+    Inode file = inodes.find(written.getInode());
+    if (file == null || file.home() != salvage.getHome() || file.layout().hasSeveralParts()) {
+      return; // others have removed or replaced it
+    }
+    inodes.touch(file);
+    file.setAtHome(true);
+    Quotas quotas = inodes.quotas();
+    if (quotas.limitBytes(file) && written.getAllocatedBytes() > quotas.allowances().of(file)) {
+      quotas.allow(file, FileAllowance.of(written.getAllocatedBytes(), false));
+    }
+  }
+}
