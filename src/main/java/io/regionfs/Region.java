@@ -49,6 +49,9 @@ import java.util.Set;
  * <p>Atomic operations are atomic among all users of this class, on all hosts. A program that maps
  * the file, or writes it through a mount, must not change the same words at the same time.
  *
+ * <p>A file with copies or with several parts can be read and written too, but more slowly. Atomic
+ * operations are refused if it has copies.
+ *
  * <p>Safe for use by many threads. Failures are {@link RegionException}s.
  */
 public final class Region implements AutoCloseable {

@@ -70,7 +70,7 @@ final class RemoteSteps implements Steps {
   @Override
   public void run() throws IOException {
     RemoteMemory unused = region.memory(); // fails if the region is closed
-    memory.execute(batch);
+    memory.executeOverOneConnection(batch);
     connection = batch.connection();
   }
 

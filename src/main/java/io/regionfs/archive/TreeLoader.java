@@ -26,8 +26,7 @@ public final class TreeLoader implements AutoCloseable {
   private static final int EDQUOT = 122;
   private static final int MINE = 0700;
   private static final String OTHER_STRIPES =
-      "it is not striped as it was: stripes need a RegionFS directory without copies or a quota of"
-          + " memory, and enough hosts";
+      "it is not striped as it was: stripes need a RegionFS directory, and enough hosts for them and their copies";
 
   private final int root;
   private final Parents parents;

@@ -8,10 +8,11 @@ import io.regionfs.proto.HomeCall;
  *
  * @param copy the number of a copy; 0: the region itself
  * @param writeLease the number of the {@link WriteLease} of which the call is a part; 0: of none
+ * @param layoutVersion of the file's layout as the caller knows it, or {@link Regions#ANY_LAYOUT}
  */
-record CallTarget(InodeId inode, long copy, long writeLease) {
-  CallTarget(InodeId inode) {
-    this(inode, 0, 0);
+record CallTarget(InodeId inode, long copy, long writeLease, long layoutVersion) {
+  CallTarget(InodeId inode, long copy, long writeLease) {
+    this(inode, copy, writeLease, Regions.ANY_LAYOUT);
   }
 
   HomeCall.Builder call() {
@@ -19,6 +20,9 @@ record CallTarget(InodeId inode, long copy, long writeLease) {
   }
 
   HomeCall.Builder complete(HomeCall.Builder call) {
+    if (layoutVersion != Regions.ANY_LAYOUT) {
+      call.setLayoutVersion(layoutVersion);
+    }
     return call.setInode(inode.value()).setCopy(copy).setWriteLease(writeLease);
   }
 }

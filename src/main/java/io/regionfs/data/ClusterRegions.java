@@ -9,6 +9,7 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.model.StaleLayoutException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -48,7 +49,7 @@ public final class ClusterRegions implements Regions {
   }
 
   Retry retry(InodeId inode, boolean used) {
-    return new Retry(inode, this, metadata, used);
+    return new Retry(inode, this, used);
   }
 
   /** Repeats an operation under newer layouts until it succeeds. */
@@ -93,7 +94,9 @@ public final class ClusterRegions implements Regions {
       for (ReplicaSet part : layout.parts()) {
         NodeId host = part.primary();
         boolean mayBeNew = unwritten != null && unwritten.roleOf(host) == ReplicaSet.Role.PRIMARY;
-        parts.add(PartFailure.at(parts.size(), () -> at(host).open(inode, host, mayBeNew)));
+        parts.add(
+            PartFailure.at(
+                parts.size(), () -> at(host).open(inode, host, mayBeNew, layout.version())));
       }
     } catch (RuntimeException e) {
       parts.forEach(Region::close);
@@ -104,7 +107,20 @@ public final class ClusterRegions implements Regions {
         : new MultipartRegion(new Parts(layout, parts), this::areAllUpgraded);
   }
 
-  private boolean areAllUpgraded() {
+  void changeLayout(InodeId inode, Layout next) {
+    var unused = metadata.changeLayout(inode, next, self, false);
+  }
+
+  /** Makes sure that no change of this version can succeed any more. Returns the layout now. */
+  Layout raiseVersion(InodeId inode, Layout layout) {
+    try {
+      return metadata.changeLayout(inode, layout, self, false).layout();
+    } catch (StaleLayoutException e) {
+      return e.current();
+    }
+  }
+
+  boolean areAllUpgraded() {
     return metadata.recentNodes().stream().allMatch(ClusterNode::knowsLayouts);
   }
 

@@ -35,6 +35,20 @@ final class ForwardedWriter {
     }
   }
 
+  /** As {@link #write}, but nothing is written beyond the size. */
+  static void overwrite(Transfer transfer, long offset, int length, Local local)
+      throws TransferException, RpcException, InterruptedException {
+    for (int done = 0; done < length; ) {
+      int bytes = Math.min(CHUNK_BYTES, length - done);
+      overwrite(
+          transfer,
+          offset + done,
+          PageRuns.whole(bytes),
+          new Local(local.address() + done, local.key()));
+      done += bytes;
+    }
+  }
+
   /** As {@link RemotePageWriter#overwrite}. One attempt, which may be repeated. */
   static void overwrite(Transfer transfer, long offset, PageRuns runs, Local local)
       throws TransferException, RpcException, InterruptedException {

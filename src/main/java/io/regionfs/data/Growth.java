@@ -1,45 +1,111 @@
 package io.regionfs.data;
 
+import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.placement.Placer;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Finds memory for a file when the primary of one of its parts is full. */
-record Growth(InodeId inode, ClusterRegions regions) {
+/**
+ * Finds memory for a file when the primary of one of its parts is full. The part moves if another
+ * host has room for all of it. Otherwise the file goes on in a {@link FurtherPart}. For one
+ * operation.
+ */
+final class Growth {
+  /** In place of an offset: the end of the file. */
+  static final long AT_END = -1;
+
   private static final Logger LOG = LoggerFactory.getLogger(Growth.class);
 
+  /** The figures of hosts may be old, so a part could move back and forth. */
+  private static final int MOST_MOVES = 3;
+
+  private static final int MOST_CHANGES = 64;
+  private static final long MOVING_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final long MOVING_PAUSE_MILLIS = 20;
+
+  private final InodeId inode;
+  private final ClusterRegions regions;
+  private final long offset;
+  private final long length;
+  private int moves;
+  private int changes;
+
+  /** For an operation that needs memory for a range. */
+  Growth(InodeId inode, ClusterRegions regions, long offset, long length) {
+    this.inode = inode;
+    this.regions = regions;
+    this.offset = offset;
+    this.length = length;
+  }
+
   /**
-   * Moves the part to the emptiest host that has room for it.
+   * Returns the layout under which the operation is to be repeated.
    *
-   * @param needed for how many bytes more
-   * @return the layout now
-   * @throws FsException what the primary has answered, if there is no such host
+   * @throws FsException what the primary has answered, if no room is found
    */
-  Layout makeRoom(Layout known, PartFailure full, long needed) {
+  Layout makeRoom(Layout known, PartFailure full) {
+    if (++changes > MOST_CHANGES) {
+      throw full.failure();
+    }
     try {
-      Layout layout = regions.metadata().attributes(inode).layout();
-      if (layout.primaries().equals(known.primaries())) {
-        move(layout, full, needed);
+      Layout layout = afterMoves();
+      if (layout.primaries().equals(known.primaries()) && !move(layout, full.part())) {
+        new FurtherPart(inode, regions, layout).add(full.part(), offset, length);
       }
-      return regions.metadata().attributes(inode).layout();
+      return layoutNow();
     } catch (FsException e) {
       LOG.debug("file {} gets no more room: {}", inode, e.getMessage());
       throw Retry.orInterrupt(e, full.failure());
     }
   }
 
-  private void move(Layout layout, PartFailure full, long needed) {
-    NodeId from = layout.part(full.part()).primary();
+  private Layout layoutNow() {
+    return regions.metadata().attributes(inode).layout();
+  }
+
+  /** A file has backups that nobody has asked for while it moves, perhaps to a host with room. */
+  private Layout afterMoves() {
+    Layout layout = layoutNow();
+    long since = System.nanoTime();
+    while (layout.wanted() == 1
+        && layout.isReplicated()
+        && System.nanoTime() - since < MOVING_NANOS) {
+      try {
+        Thread.sleep(MOVING_PAUSE_MILLIS);
+      } catch (InterruptedException e) {
+        throw new FsException(Errno.EINTR, "interrupted while file " + inode + " moves", e);
+      }
+      layout = layoutNow();
+    }
+    return layout;
+  }
+
+  /** Returns whether the part has moved. */
+  private boolean move(Layout layout, int part) {
+    NodeId from = layout.part(part).primary();
     long held = regions.at(from).stat(inode, from).allocatedBytes();
     NodeId to =
         Placer.among(regions.metadata().recentNodes())
-            .forGrowth(layout, full.part(), held, needed)
-            .orElseThrow(full::failure);
+            .forGrowth(layout, part, held, length)
+            .orElse(null);
+    if (to == null || ++moves > MOST_MOVES) {
+      return false;
+    }
     LOG.info("file {} grows beyond the memory of node {}: it moves to {}", inode, from, to);
-    regions.move(inode, from, to);
+    try {
+      regions.move(inode, from, to);
+      return true;
+    } catch (FsException e) {
+      if (e.errno() == Errno.EINTR) {
+        throw e;
+      }
+      LOG.debug("file {} does not move: {}", inode, e.getMessage());
+      return !afterMoves().primaries().equals(layout.primaries());
+    }
   }
 }

@@ -21,8 +21,6 @@ import org.jspecify.annotations.Nullable;
  * of the new one, and because the size of a file changes in one step, at the first part.
  */
 public final class LayoutRegion implements Region {
-  /** How often the layout changes for one operation, because a host is full. */
-  private static final int MOST_GROWTHS = 3;
 
   private final InodeId inode;
   private final ClusterRegions regions;
@@ -44,15 +42,16 @@ public final class LayoutRegion implements Region {
 
   /** Carries out an operation for which no room is made. */
   <T> T follow(Function<Region, T> operation) {
-    return follow(0, operation);
+    return follow(0, 0, operation);
   }
 
   /**
-   * @param growth how many bytes of memory the operation may need
+   * @param offset where the operation may need memory, or {@link Growth#AT_END}
+   * @param length for how many bytes
    */
-  private <T> T follow(long growth, Function<Region, T> operation) {
+  private <T> T follow(long offset, long length, Function<Region, T> operation) {
     Retry retry = null;
-    int growths = 0;
+    Growth growth = null;
     View at = view;
     Layout next = null;
     while (true) {
@@ -75,9 +74,10 @@ public final class LayoutRegion implements Region {
       }
       retry = retry != null ? retry : regions.retry(inode, used);
       Layout tried = next != null ? next : at.layout;
-      if (failed.failure().errno() == Errno.ENOSPC && growth > 0 && growths++ < MOST_GROWTHS) {
+      if (failed.failure().errno() == Errno.ENOSPC && length > 0) {
+        growth = growth != null ? growth : new Growth(inode, regions, offset, length);
         synchronized (growing) { // of several threads that need memory, one changes the layout
-          next = new Growth(inode, regions).makeRoom(tried, failed, growth);
+          next = growth.makeRoom(tried, failed);
         }
       } else {
         Layout newer = retry.after(failed, tried);
@@ -99,10 +99,11 @@ public final class LayoutRegion implements Region {
     return view;
   }
 
-  private void run(long growth, Consumer<Region> operation) {
+  void run(long offset, long length, Consumer<Region> operation) {
     Boolean unused =
         follow(
-            growth,
+            offset,
+            length,
             region -> {
               operation.accept(region);
               return true;
@@ -111,40 +112,51 @@ public final class LayoutRegion implements Region {
 
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    run(0, region -> region.read(offset, length, staging, sink));
+    run(0, 0, region -> region.read(offset, length, staging, sink));
   }
 
   @Override
   public void write(long offset, TransferBuffer source, int position, int length) {
-    run(length, region -> region.write(offset, source, position, length));
+    run(offset, length, region -> region.write(offset, source, position, length));
   }
 
   @Override
   public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
-    run(runs.last(), region -> region.overwrite(offset, source, position, runs));
+    run(offset, runs.last(), region -> region.overwrite(offset, source, position, runs));
   }
 
   @Override
   public long append(TransferBuffer source, int position, int length) {
     long id = ThreadLocalRandom.current().nextLong();
-    return follow(length, region -> region.append(source, position, length, id));
+    return follow(Growth.AT_END, length, region -> region.append(source, position, length, id));
   }
 
   @Override
   public long copyFrom(Region source, long from, long to, long length) {
-    Region other = source instanceof LayoutRegion file ? file.view.region : source;
-    return follow(
-        length,
-        region -> {
-          try {
-            return region.copyFrom(other, from, to, length);
-          } catch (FsException e) {
-            if (e.errno() == Errno.EIO) {
-              return NOT_AT_HOME; // either of them may have moved: copying through this host tells
-            }
-            throw e;
-          }
-        });
+    if (!(source instanceof LayoutRegion file)
+        || !(file.view.region instanceof RemoteRegion other)
+        || !file.isStillIn(other)) {
+      return NOT_AT_HOME;
+    }
+    long copied = follow(to, length, region -> copyAtHome(region, other, from, to, length));
+    return copied == NOT_AT_HOME || file.isStillIn(other) ? copied : NOT_AT_HOME;
+  }
+
+  /** The host that copies reads one region, whatever the source's layout has become. */
+  private boolean isStillIn(Region region) {
+    RegionStat unused = stat();
+    return view.region.equals(region);
+  }
+
+  private static long copyAtHome(Region target, Region source, long from, long to, long length) {
+    try {
+      return target.copyFrom(source, from, to, length);
+    } catch (FsException e) {
+      if (e.errno() == Errno.EIO) {
+        return NOT_AT_HOME; // either of them may have moved: copying through this host tells
+      }
+      throw e;
+    }
   }
 
   @Override
@@ -159,17 +171,17 @@ public final class LayoutRegion implements Region {
 
   @Override
   public void truncate(long size) {
-    run(0, region -> region.truncate(size));
+    run(0, 0, region -> region.truncate(size));
   }
 
   @Override
   public void allocate(FallocateMode mode, long offset, long length) {
-    run(length, region -> region.allocate(mode, offset, length));
+    run(offset, length, region -> region.allocate(mode, offset, length));
   }
 
   @Override
   public void setModified(Instant mtime) {
-    run(0, region -> region.setModified(mtime));
+    run(0, 0, region -> region.setModified(mtime));
   }
 
   @Override

@@ -9,6 +9,7 @@ import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.RegisteredMemory;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Anonymous memory, registered as the local end of transfers. With the software device, a page
@@ -19,14 +20,19 @@ public final class MappedBuffer implements TransferBuffer {
 
   private final long address;
 
-  /** 0: the memory belongs to somebody else. */
   private final long mappedBytes;
 
   private final int capacity;
-  private final RegisteredMemory memory;
+  private final int key;
+
+  /** Null: the memory belongs to somebody else. */
+  private final @Nullable RegisteredMemory memory;
+
   private final AtomicBoolean closed = new AtomicBoolean();
 
-  private MappedBuffer(long address, long mappedBytes, int capacity, RegisteredMemory memory) {
+  private MappedBuffer(
+      long address, long mappedBytes, int capacity, int key, @Nullable RegisteredMemory memory) {
+    this.key = key;
     this.address = address;
     this.mappedBytes = mappedBytes;
     this.capacity = capacity;
@@ -53,8 +59,8 @@ public final class MappedBuffer implements TransferBuffer {
       throw new FsException(Errno.ENOMEM, "cannot map " + mapped + " bytes");
     }
     try {
-      return new MappedBuffer(
-          address, mapped, bytes, fabric.register(address, mapped, Access.LOCAL));
+      RegisteredMemory memory = fabric.register(address, mapped, Access.LOCAL);
+      return new MappedBuffer(address, mapped, bytes, memory.localKey(), memory);
     } catch (IOException e) {
       LibC.INSTANCE.munmap(address, mapped);
       throw new FsException(Errno.ENOMEM, String.valueOf(e.getMessage()), e);
@@ -84,23 +90,24 @@ public final class MappedBuffer implements TransferBuffer {
 
   /** The rest of the buffer from a position on. Closing it does nothing. */
   MappedBuffer from(int position) {
-    MappedBuffer rest = new MappedBuffer(address + position, 0, capacity - position, memory);
-    rest.closed.set(true);
-    return rest;
+    return lent(address + position, capacity - position, key);
+  }
+
+  /** Memory that somebody else has registered. Closing the result does nothing. */
+  static MappedBuffer lent(long address, int capacity, int key) {
+    return new MappedBuffer(address, 0, capacity, key, null);
   }
 
   /** The local key, for work requests of the fabric that the buffer was made with. */
   public int key() {
-    return memory.localKey();
+    return key;
   }
 
   @Override
   public void close() {
-    if (closed.compareAndSet(false, true)) {
+    if (memory != null && closed.compareAndSet(false, true)) {
       memory.close();
-      if (mappedBytes > 0) {
-        LibC.INSTANCE.munmap(address, mappedBytes);
-      }
+      LibC.INSTANCE.munmap(address, mappedBytes);
     }
   }
 }

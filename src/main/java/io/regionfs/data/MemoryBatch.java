@@ -2,6 +2,7 @@ package io.regionfs.data;
 
 import io.regionfs.data.ExposureMap.Entry;
 import io.regionfs.posix.Memory;
+import io.regionfs.proto.ChangeWord;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.TransferException;
@@ -177,10 +178,6 @@ public final class MemoryBatch {
     return kinds[operation] == Kind.ADD || kinds[operation] == Kind.SWAP;
   }
 
-  boolean isAddition(int operation) {
-    return kinds[operation] == Kind.ADD;
-  }
-
   boolean changes(int operation) {
     return kinds[operation] != Kind.READ;
   }
@@ -201,13 +198,16 @@ public final class MemoryBatch {
     return keys[operation];
   }
 
-  /** What is added, or expected. */
-  long operand(int operation) {
-    return operands[operation];
+  int length(int operation) {
+    return (int) (ends[operation] - offsets[operation]);
   }
 
-  long value(int operation) {
-    return values[operation];
+  /** An atomic operation as a call. */
+  ChangeWord change(int operation) {
+    ChangeWord.Builder change = ChangeWord.newBuilder().setOffset(offsets[operation]);
+    return kinds[operation] == Kind.ADD
+        ? change.setAdd(true).setValue(operands[operation]).build()
+        : change.setValue(values[operation]).setExpected(operands[operation]).build();
   }
 
   void old(int operation, long value) {

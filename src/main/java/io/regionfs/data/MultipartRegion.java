@@ -43,6 +43,10 @@ final class MultipartRegion implements Region {
     parts.regions().forEach(part -> part.writesInPiecesOf(piece));
   }
 
+  Parts parts() {
+    return parts;
+  }
+
   private KnownSize readSize() {
     KnownSize now = KnownSize.read(parts);
     known = now;
@@ -50,7 +54,7 @@ final class MultipartRegion implements Region {
   }
 
   /** A size that the file has had. It is the present one if it is less than {@code end}. */
-  private KnownSize sizeFor(long end) {
+  KnownSize sizeFor(long end) {
     KnownSize size = known;
     return end <= size.bytes() ? size : readSize();
   }
@@ -146,7 +150,7 @@ final class MultipartRegion implements Region {
     if (offset < turn.size()) {
       reserve(parts.pieces(offset, offset + length));
     }
-    turn.write(offset, source, position, length);
+    long unused = turn.write(offset, source, position, length, 0);
     return true;
   }
 
@@ -196,18 +200,17 @@ final class MultipartRegion implements Region {
 
   @Override
   public long append(TransferBuffer source, int position, int length) {
+    return append(source, position, length, 0);
+  }
+
+  @Override
+  public long append(TransferBuffer source, int position, int length, long id) {
     OffsetChecks.checkOffset(length);
     if (length == 0) {
       return parts.size(FIRST);
     }
     return SizeChange.run(
-        parts,
-        allTakeTurns,
-        length,
-        turn -> {
-          turn.write(turn.size(), source, position, length);
-          return turn.size();
-        });
+        parts, allTakeTurns, length, turn -> turn.write(turn.size(), source, position, length, id));
   }
 
   @Override

@@ -66,6 +66,23 @@ public interface Region extends AutoCloseable {
   }
 
   /**
+   * Carries out an extension, for the primary of which this region is a backup.
+   *
+   * @param source null if there are no runs
+   * @param position where in the buffer the byte at the extension's offset is
+   * @return its offset; that of the first time if its id is known
+   */
+  default long extend(Extension extension, @Nullable TransferBuffer source, int position) {
+    PageRuns runs = extension.runs();
+    for (int run = 0; source != null && run < runs.size(); run++) {
+      int start = runs.start(run);
+      write(extension.offset() + start, source, position + start, runs.end(run) - start);
+    }
+    extend(extension.end());
+    return extension.offset();
+  }
+
+  /**
    * Takes the turn to append, of all hosts, until the result is closed. Nothing is appended
    * meanwhile, but plain writes do not wait. A host that keeps the turn for five seconds loses it.
    *
@@ -83,8 +100,11 @@ public interface Region extends AutoCloseable {
     /** Writes bytes without changing the size. */
     void fill(long offset, TransferBuffer source, int position, int length);
 
-    /** Makes the size at least {@code size}, unless the bytes of {@link #fill} may be gone. */
-    void commit(long size);
+    /**
+     * Makes the size at least {@code end}, unless the bytes of {@link #fill} may be gone. The
+     * arguments and the result are those of an {@link Extension}.
+     */
+    long commit(long offset, long end, long id);
 
     @Override
     void close();

@@ -61,6 +61,17 @@ public final class RegionCopy {
     return done;
   }
 
+  /** Copies a range that lies within the source to the same offset. Fails unless it is complete. */
+  void copyAll(long from, long to) {
+    for (long at = from; at < to; ) {
+      int length = (int) Math.min(to - at, buffer.capacity());
+      if (copyPiece(at, at, length) < length) {
+        throw new FsException(Errno.EIO, "the source of a copy has become shorter");
+      }
+      at += length;
+    }
+  }
+
   private int copyPiece(long from, long to, int length) {
     int read = read(from, length);
     // Not inside the sink: the source may hold its lock while it calls the sink.
@@ -109,7 +120,7 @@ public final class RegionCopy {
   }
 
   /** As {@link Region#seek}, with a result instead of ENXIO. */
-  static long next(Region region, long offset, boolean hole, long otherwise) {
+  public static long next(Region region, long offset, boolean hole, long otherwise) {
     try {
       return region.seek(offset, hole);
     } catch (FsException e) {

@@ -14,6 +14,9 @@ import java.util.Map;
  * The regions of the cluster as one node reaches them, whether their home is this host or another.
  */
 public interface Regions extends AutoCloseable {
+  /** In place of a layout's version, for what does not depend on the layout. */
+  long ANY_LAYOUT = Long.MAX_VALUE;
+
   /**
    * @param mayBeNew whether the region may never have been written. If so, and the home does not
    *     have the region, the home creates it before this method returns. Otherwise a missing region
@@ -21,6 +24,31 @@ public interface Regions extends AutoCloseable {
    */
   @MustBeClosed
   Region open(InodeId inode, NodeId home, boolean mayBeNew);
+
+  /**
+   * The same for a caller that knows this version of the file's layout. After a {@link #fence} with
+   * a later one, operations fail with {@link io.regionfs.model.NotPrimaryException}.
+   */
+  @MustBeClosed
+  default Region open(InodeId inode, NodeId home, boolean mayBeNew, long layoutVersion) {
+    return open(inode, home, mayBeNew);
+  }
+
+  /**
+   * Ends all use of a region under older versions of its file's layout.
+   *
+   * @throws FsException ESTALE if another caller has fenced it with this version; EBUSY if it has
+   *     backups or is passed through
+   */
+  default Fenced fence(InodeId inode, NodeId home, long layoutVersion) {
+    throw new FsException(Errno.EOPNOTSUPP, "regions are not fenced here");
+  }
+
+  /**
+   * @param freeBytes of the region's host
+   * @param limited whether a quota limits the file's memory
+   */
+  record Fenced(long freeBytes, boolean limited) {}
 
   /** As {@link #open(InodeId, NodeId, boolean)}, for all parts of a file. */
   @MustBeClosed

@@ -10,6 +10,7 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Store;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Appends to a region whose home is another host. A few bytes are part of the call. For more, the
@@ -20,8 +21,14 @@ final class RemoteAppender {
   /** Most bytes that are sent within a call. */
   static final int MAX_INLINE_BYTES = 16 << 10;
 
+  /** A reservation of this length is granted by a primary that orders all appends itself, too. */
+  private static final long TURN_BYTES = 1;
+
   private final RemoteRegion region;
   private final RemoteWriter writer;
+
+  /** Whether the primary has refused to reserve a range for a turn. */
+  private volatile boolean ordered;
 
   RemoteAppender(RemoteRegion region, RemoteWriter writer) {
     this.region = region;
@@ -105,11 +112,85 @@ final class RemoteAppender {
 
   /** As {@link Region#takeTurn}. */
   Region.Turn takeTurn(long most) {
-    AppendReply reserved = reserve(most);
-    if (reserved.getToken() == 0) {
-      throw new FsException(Errno.EAGAIN, "the first part of the file is moving");
+    if (!ordered) {
+      AppendReply reserved = reserve(most == TURN_BYTES ? most + 1 : most);
+      if (reserved.getToken() != 0) {
+        return new ReservedTurn(reserved);
+      }
+      ordered = true;
     }
-    return new ReservedTurn(reserved);
+    AppendReply turn = reserve(TURN_BYTES);
+    if (turn.getToken() == 0) {
+      throw new FsException(Errno.EIO, "the first part of the file gives no turn");
+    }
+    return new OrderedTurn(turn);
+  }
+
+  /**
+   * As {@link Region#extend(Extension, TransferBuffer, int)}.
+   *
+   * @param turn the token of the reservation that ends with it; 0: none
+   */
+  long extend(Extension extension, @Nullable TransferBuffer source, int position, long turn) {
+    int span = extension.span();
+    Local local = source == null ? null : RemoteRegion.local(source, position, span);
+    Store.Builder store = Store.newBuilder();
+    if (local != null && span > MAX_INLINE_BYTES) {
+      store =
+          region
+              .untilDone(transfer -> ForwardedWriter.stageAppend(transfer, span, local))
+              .toBuilder();
+    } else if (local != null) {
+      store.setData(ForwardedWriter.copyOf(local, span));
+    }
+    store.setAppend(false).setOffset(extension.offset()).setEnd(extension.end());
+    store.setId(extension.id()).setTurn(turn);
+    for (int run = 0; run < extension.runs().size(); run++) {
+      store.addRuns(extension.runs().start(run)).addRuns(extension.runs().end(run));
+    }
+    HomeCall.Builder call = HomeCall.newBuilder().setStore(store);
+    try {
+      HomeReply reply =
+          turn == 0 ? region.untilAnswered(call, span) : HomeClient.granted(region.replyTo(call));
+      region.noteStored(reply);
+      return reply.getAppend().getOffset();
+    } catch (FsException e) {
+      throw e.errno() == Errno.ESTALE
+          ? new FsException(Errno.EAGAIN, "the home took its memory back", e)
+          : e;
+    }
+  }
+
+  private void giveBack(AppendReply turn) {
+    boolean interrupted = Thread.interrupted(); // else others would wait for five seconds
+    region.tell(commit(turn.getToken(), 0));
+    if (interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private final class OrderedTurn extends DeferredTurn {
+    private final AppendReply turn;
+    private boolean ended;
+
+    OrderedTurn(AppendReply turn) {
+      super(turn.getOffset());
+      this.turn = turn;
+    }
+
+    @Override
+    protected long extend(Extension extension, @Nullable TransferBuffer source, int position) {
+      long offset = RemoteAppender.this.extend(extension, source, position, turn.getToken());
+      ended = true;
+      return offset;
+    }
+
+    @Override
+    public void close() {
+      if (!ended) {
+        giveBack(turn);
+      }
+    }
   }
 
   private final class ReservedTurn implements Region.Turn {
@@ -135,21 +216,18 @@ final class RemoteAppender {
     }
 
     @Override
-    public void commit(long size) {
-      ended = isCommitted(reserved, size - size());
+    public long commit(long offset, long end, long id) {
+      ended = isCommitted(reserved, end - size());
       if (!ended) {
         throw new FsException(Errno.EAGAIN, "the turn is over, or the region was cut");
       }
+      return offset;
     }
 
     @Override
     public void close() {
       if (!ended) {
-        boolean interrupted = Thread.interrupted(); // else others would wait for five seconds
-        region.tell(RemoteAppender.commit(reserved.getToken(), 0));
-        if (interrupted) {
-          Thread.currentThread().interrupt();
-        }
+        giveBack(reserved);
       }
     }
   }

@@ -6,14 +6,11 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
-import io.regionfs.proto.ChangeWord;
-import io.regionfs.proto.HomeCall;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.TransferException.Reason;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * exposures that reach beyond the new size. So if the key still works, the region has not shrunk
  * below this part. A key that does not work ends the connection, and with it everything that was
  * known.
+ *
+ * <p>A primary with backups carries out writes and atomic operations itself. A file of several
+ * parts is used through {@link PiecewiseMemory}.
  *
  * <p>Safe for use by many threads. Failures are FsExceptions, as of {@link Region}, and in
  * addition:
@@ -69,22 +69,22 @@ public final class RemoteMemory implements AutoCloseable {
     }
   }
 
-  private <T> T follow(Function<RemoteRegion, T> operation) {
-    return file.follow(region -> operation.apply((RemoteRegion) region));
-  }
-
   /** An empty batch. The caller returns it with {@link #giveBack}. */
   public MemoryBatch take() {
     View at = view;
     MemoryBatch batch =
-        at != null
-            ? batches.take(at.region.link().connection())
-            : follow(
-                region ->
-                    region.untilDone(
-                        transfer -> batches.take(transfer.region().link().connection())));
+        at != null ? batches.take(at.region.link().connection()) : file.follow(this::take);
     batch.clear();
     return batch;
+  }
+
+  private MemoryBatch take(Region region) {
+    Region first =
+        region instanceof MultipartRegion several
+            ? several.parts().regions().get(Parts.FIRST)
+            : region;
+    return ((RemoteRegion) first)
+        .untilDone(transfer -> batches.take(transfer.region().link().connection()));
   }
 
   public void giveBack(MemoryBatch batch) {
@@ -96,11 +96,31 @@ public final class RemoteMemory implements AutoCloseable {
    * whole.
    */
   public void execute(MemoryBatch batch) {
+    if (!executeAtOnePart(batch)) {
+      new PiecewiseMemory(file).execute(batch);
+    }
+  }
+
+  /**
+   * As {@link #execute}, for a caller that relies on {@link MemoryBatch#connection}.
+   *
+   * @throws FsException EOPNOTSUPP if the file has several parts
+   */
+  public void executeOverOneConnection(MemoryBatch batch) {
+    if (!executeAtOnePart(batch)) {
+      throw new FsException(
+          Errno.EOPNOTSUPP,
+          "records and heaps need a file on one host, and this one has several parts: copy it to a host with room, into a directory without stripes");
+    }
+  }
+
+  /** Returns false if the file has several parts. */
+  private boolean executeAtOnePart(MemoryBatch batch) {
     View at = view;
     if (at != null && batch.isCoveredBy(at.known)) {
       try {
         run(at, batch);
-        return;
+        return true;
       } catch (TransferException e) {
         at.region.link().connection().close();
         homes.traffic().retries().increment();
@@ -111,23 +131,81 @@ public final class RemoteMemory implements AutoCloseable {
         homes.traffic().retries().increment(); // the region may have moved
       }
     }
-    boolean unused = follow(now -> now.untilDone(transfer -> attempt(now, transfer, batch)));
+    return file.follow(
+        region ->
+            region instanceof RemoteRegion now
+                && now.untilDone(transfer -> attempt(now, transfer, batch)));
   }
 
   private boolean attempt(RemoteRegion remote, Transfer transfer, MemoryBatch batch)
       throws TransferException, RpcException, InterruptedException {
     View at = viewOf(remote, transfer.region());
-    for (int i = 0; i < batch.size(); i++) {
+    for (int i = 0; i < batch.size() && !isForwarded(at, batch); i++) {
       if (!batch.isCoveredBy(at.known, i)) {
         at = learn(remote, transfer, batch.offset(i), batch.end(i), batch.changes());
       }
     }
-    if (batch.isCoveredBy(at.known)) {
+    if (isForwarded(at, batch)) {
+      forward(remote, transfer, batch);
+    } else if (batch.isCoveredBy(at.known)) {
       run(at, batch);
     } else {
       runWithHoles(transfer, at, batch);
     }
     return true;
+  }
+
+  private static boolean isForwarded(View at, MemoryBatch batch) {
+    return batch.changes() && at.region.isWrittenByHome();
+  }
+
+  /** Has the primary carry out the changes of a batch, one after the other. */
+  private static void forward(RemoteRegion remote, Transfer transfer, MemoryBatch batch)
+      throws TransferException, RpcException, InterruptedException {
+    begin(batch, transfer.region().link());
+    boolean called = false;
+    for (int i = 0; i < batch.size(); i++) {
+      try {
+        forward(remote, transfer, batch, i);
+      } catch (TransferException | RpcException e) {
+        if (called) {
+          throw brokenAfterAtomic(e);
+        }
+        throw e;
+      } catch (FsException e) {
+        throw called && (e.errno() == Errno.EIO || e.errno() == Errno.EAGAIN)
+            ? brokenAfterAtomic(e)
+            : e;
+      }
+      called |= batch.isAtomic(i);
+    }
+  }
+
+  private static void forward(RemoteRegion remote, Transfer transfer, MemoryBatch batch, int i)
+      throws TransferException, RpcException, InterruptedException {
+    long offset = batch.offset(i);
+    long end = batch.end(i);
+    Local local = new Local(batch.address(i), batch.key(i));
+    if (batch.isAtomic(i)) {
+      batch.old(i, remote.changeWord(batch.change(i)));
+    } else if (batch.changes(i)) {
+      long unused = sizeFor(transfer, end);
+      ForwardedWriter.overwrite(transfer, offset, batch.length(i), local);
+    } else {
+      requireWithin(end, offset + RemoteReader.read(transfer, offset, end, local));
+    }
+  }
+
+  private static FsException brokenAfterAtomic(Exception cause) {
+    return new FsException(
+        Errno.ECONNRESET, "the region moved or was lost in the middle of a batch", cause);
+  }
+
+  private static void begin(MemoryBatch batch, HomeConnection link) {
+    if (!batch.mayUse(link)) {
+      throw new FsException(Errno.ECONNRESET, "the connection to the home has changed");
+    }
+    batch.begin(link);
   }
 
   private View viewOf(RemoteRegion remote, RemoteRegionState state) {
@@ -156,12 +234,7 @@ public final class RemoteMemory implements AutoCloseable {
       long from = offset / WRITABLE_BYTES * WRITABLE_BYTES;
       long to = Math.min(size, (end - 1) / WRITABLE_BYTES * WRITABLE_BYTES + WRITABLE_BYTES);
       told = exposeForWriting(transfer, offset, end, from, to);
-      if (transfer.region().isWrittenByHome()) {
-        throw new FsException(
-            Errno.EOPNOTSUPP,
-            "the file has copies at other hosts, which only its home can change: write it as a"
-                + " file");
-      }
+
     } else {
       told = transfer.expose(offset, end, end, false);
     }
@@ -185,20 +258,21 @@ public final class RemoteMemory implements AutoCloseable {
   private static long sizeFor(Transfer transfer, long end)
       throws TransferException, RpcException, InterruptedException {
     long size = Slot.sizeOf(transfer.refreshTo(end));
+    requireWithin(end, size);
+    return size;
+  }
+
+  static void requireWithin(long end, long size) {
     if (end > size) {
       throw new FsException(
           Errno.ENXIO, "byte " + (end - 1) + " is not within the region, which has " + size);
     }
-    return size;
   }
 
   /** Carries out a batch of which everything is known. */
   private void run(View at, MemoryBatch batch) throws TransferException {
     HomeConnection link = at.region.link();
-    if (!batch.mayUse(link)) {
-      throw new FsException(Errno.ECONNRESET, "the connection to the home has changed");
-    }
-    batch.begin(link);
+    begin(batch, link);
     boolean byCall = batch.hasAtomics() && at.region.isSizeSwappedByCall();
     boolean called = false;
     long now = System.currentTimeMillis();
@@ -248,23 +322,10 @@ public final class RemoteMemory implements AutoCloseable {
   /** The home does this once, even if the call is repeated. */
   private static long changeByCall(
       RemoteRegion region, MemoryBatch batch, int operation, boolean afterOthers) {
-    ChangeWord.Builder change =
-        ChangeWord.newBuilder()
-            .setOffset(batch.offset(operation))
-            .setAdd(batch.isAddition(operation));
-    if (batch.isAddition(operation)) {
-      change.setValue(batch.operand(operation));
-    } else {
-      change.setValue(batch.value(operation)).setExpected(batch.operand(operation));
-    }
     try {
-      return region.untilAnswered(HomeCall.newBuilder().setChangeWord(change)).getOldWord();
+      return region.changeWord(batch.change(operation));
     } catch (FsException e) {
-      if (e.errno() == Errno.EIO && afterOthers) {
-        throw new FsException(
-            Errno.ECONNRESET, "the region moved or was lost in the middle of a batch", e);
-      }
-      throw e;
+      throw e.errno() == Errno.EIO && afterOthers ? brokenAfterAtomic(e) : e;
     }
   }
 

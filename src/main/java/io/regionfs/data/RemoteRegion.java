@@ -13,6 +13,7 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.Attach;
+import io.regionfs.proto.ChangeWord;
 import io.regionfs.proto.CopyFrom;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
@@ -354,6 +355,16 @@ final class RemoteRegion implements Region {
   }
 
   @Override
+  public long extend(Extension extension, @Nullable TransferBuffer source, int position) {
+    return appender.extend(extension, source, position, 0);
+  }
+
+  /** Has the primary change a word, once. Returns the old word. */
+  long changeWord(ChangeWord change) {
+    return untilAnswered(HomeCall.newBuilder().setChangeWord(change)).getOldWord();
+  }
+
+  @Override
   public Turn takeTurn(long most) {
     return appender.takeTurn(most);
   }
@@ -367,7 +378,13 @@ final class RemoteRegion implements Region {
   @Override
   public void reserve(long offset, long length) {
     long end = offset + length;
-    if (!untilDone(transfer -> writer.writable(transfer, offset, end, end) != null)) {
+    boolean has =
+        untilDone(
+            transfer ->
+                transfer.region().isWrittenByHome()
+                    ? transfer.expose(offset, end, end, false).covers(offset, end, false)
+                    : writer.writable(transfer, offset, end, end) != null);
+    if (!has) {
       Region.super.reserve(offset, length);
     }
   }

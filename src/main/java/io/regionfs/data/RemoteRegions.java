@@ -89,7 +89,21 @@ public final class RemoteRegions implements Regions {
   @Override
   @MustBeClosed
   public Region open(InodeId inode, NodeId home, boolean mayBeNew) {
-    RemoteRegion region = new RemoteRegion(new CallTarget(inode), home, mayBeNew, access);
+    return open(inode, home, mayBeNew, ANY_LAYOUT);
+  }
+
+  @Override
+  public Fenced fence(InodeId inode, NodeId home, long layoutVersion) {
+    HomeCall call = HomeCall.newBuilder().setInode(inode.value()).setFence(layoutVersion).build();
+    var reply = caller.untilAnswered(home, call, homes.options().attempt()).getFenced();
+    return new Fenced(reply.getFreeBytes(), reply.getLimited());
+  }
+
+  @Override
+  @MustBeClosed
+  public Region open(InodeId inode, NodeId home, boolean mayBeNew, long layoutVersion) {
+    RemoteRegion region =
+        new RemoteRegion(new CallTarget(inode, 0, 0, layoutVersion), home, mayBeNew, access);
     if (mayBeNew) {
       region.attach(); // so that the home has it when another host asks
     }

@@ -6,6 +6,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.NotPrimaryException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -14,27 +15,29 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides whether one operation on a file is repeated after a failure, and under which layout. A
- * host that no longer has its part says so (EIO). The metadata service then knows whether the part
- * has another primary. For one thread.
+ * host refuses with a {@link NotPrimaryException} if it does not have the part, or if the caller's
+ * layout is too old. The metadata service then has a newer layout, or the part is lost. Hosts of
+ * the former release and dead ones give a plain EIO, after which only time tells. For one thread.
  */
 final class Retry {
   private static final Logger LOG = LoggerFactory.getLogger(Retry.class);
 
-  /**
-   * How often the primary that the metadata service names may refuse. More than once, because a
-   * part may move away and back, and again before the next attempt.
-   */
+  /** How often a primary may refuse under the layout that the metadata service has. */
   private static final int MOST_REFUSALS = 4;
 
-  /** How long it may refuse if the part was there before. On a busy host, it may move often. */
+  /** How long it may answer a plain EIO if the part was there before. */
   private static final long REFUSED_AFTER_USE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   private static final long FAIL_OVER_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  /** How long another host may take from fencing a file to changing its layout. */
+  private static final long CHANGE_NANOS = TimeUnit.SECONDS.toNanos(10);
+
   private static final int FAIL_OVER_PAUSE_MILLIS = 50;
   private static final int BUSY_PAUSE_MILLIS = 8;
 
   private final InodeId inode;
-  private final Regions hosts;
+  private final ClusterRegions hosts;
   private final Metadata metadata;
   private final boolean used;
   private final long start = System.nanoTime();
@@ -43,10 +46,10 @@ final class Retry {
   /**
    * @param used whether an operation on the file has succeeded before
    */
-  Retry(InodeId inode, Regions hosts, Metadata metadata, boolean used) {
+  Retry(InodeId inode, ClusterRegions hosts, boolean used) {
     this.inode = inode;
     this.hosts = hosts;
-    this.metadata = metadata;
+    this.metadata = hosts.metadata();
     this.used = used;
   }
 
@@ -64,16 +67,44 @@ final class Retry {
     if (failure.errno() != Errno.EIO) {
       throw failure;
     }
-    NodeId former = known.part(failed.part()).primary();
-    Layout now = locate(failed.part(), former, failure);
-    refusals = isPrimary(now, failed.part(), former) ? refusals + 1 : 0;
-    if (refusals >= MOST_REFUSALS && (!used || isLaterThan(REFUSED_AFTER_USE_NANOS))) {
+    long named =
+        failure instanceof NotPrimaryException refusal
+            ? refusal.version()
+            : NotPrimaryException.UNKNOWN;
+    if (named > known.version()) {
+      return awaitVersion(named, failure);
+    }
+    Layout now = locate(failed.part(), known.part(failed.part()).primary(), failure);
+    refusals = now.equals(known) ? refusals + 1 : 0;
+    boolean mayPass =
+        used && !(failure instanceof NotPrimaryException) && !isLaterThan(REFUSED_AFTER_USE_NANOS);
+    if (refusals >= MOST_REFUSALS && !mayPass) {
       throw failure; // the part has not moved: it is lost
     }
     if (refusals > 1) {
       pause(Math.min(2 * refusals, 20), failure);
     }
     return now;
+  }
+
+  /**
+   * If the service lacks the version, a {@link FurtherPart} is being added, or its host has died.
+   */
+  private Layout awaitVersion(long version, FsException failure) {
+    long since = System.nanoTime();
+    try {
+      Layout now = metadata.attributes(inode).layout();
+      while (now.version() < version) {
+        pause(BUSY_PAUSE_MILLIS, failure);
+        now =
+            System.nanoTime() - since > CHANGE_NANOS
+                ? hosts.raiseVersion(inode, now)
+                : metadata.attributes(inode).layout();
+      }
+      return now;
+    } catch (FsException e) {
+      throw orInterrupt(e, failure);
+    }
   }
 
   private static boolean isPrimary(Layout layout, int part, NodeId host) {

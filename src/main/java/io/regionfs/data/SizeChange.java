@@ -81,19 +81,24 @@ final class SizeChange {
     }
   }
 
-  /** Writes bytes that end beyond the size. */
-  void write(long offset, TransferBuffer source, int position, int length) {
+  /**
+   * Writes bytes that end beyond the size.
+   *
+   * @param id of an append; 0: none
+   * @return as {@link Turn#commit}
+   */
+  long write(long offset, TransferBuffer source, int position, int length, long id) {
     long end = offset + length;
     OffsetChecks.checkWrite(offset, length);
     try {
       inTime(() -> store(offset, source, position, parts.pieces(offset, end)));
+      return parts.ask(FIRST, first -> turn.commit(offset, end, id));
     } catch (PartFailure e) {
       if (e.failure().errno() == Errno.ENOSPC || e.failure().errno() == Errno.EDQUOT) {
         tryTo(() -> free(offset, end));
       }
       throw e;
     }
-    parts.change(FIRST, first -> turn.commit(end));
   }
 
   private void store(long offset, TransferBuffer source, int position, List<Piece> pieces) {

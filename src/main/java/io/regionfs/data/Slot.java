@@ -14,7 +14,8 @@ import java.time.Instant;
  *  16  mtime     nanoseconds since 1970, signed
  *  24  ctime     nanoseconds since 1970, signed
  *  32  allocated bytes of memory that the region holds, written by the home alone
- *  40  state     what the host has to find out about the region after a crash: one of the constants below
+ *  40  state     what the host has to find out about the region after a crash: one of the constants below.
+ *               Bits 63..8: the least version of the file's layout under which the region may be used
  *  48  copy      of a copy: the number that its home chose for it
  *  56  wanted    not 0 if the region should have copies: a new process of the home then asks how many.
  *               Bits 63..36 and 35..1 are the number of blocks of 4 KiB and the first one that a host
@@ -57,6 +58,7 @@ public final class Slot {
   public static final long HAS_COPIES = 3;
 
   private static final long NANOS_PER_SECOND = 1_000_000_000L;
+  private static final int STATE_BITS = 8;
   private static final int SIZE_BITS = 47;
   private static final long SIZE_MASK = (1L << SIZE_BITS) - 1;
   private static final long DIRECT = 1L << SIZE_BITS;
@@ -66,6 +68,19 @@ public final class Slot {
   private static final long FIRST_MASK = (1L << COUNT_SHIFT) - 1;
 
   private Slot() {}
+
+  /** One of {@link #ALONE}, {@link #MOVING}, … */
+  public static long stateOf(long stateWord) {
+    return stateWord & ((1 << STATE_BITS) - 1);
+  }
+
+  public static long leastLayoutOf(long stateWord) {
+    return stateWord >>> STATE_BITS;
+  }
+
+  public static long stateWord(long state, long leastLayout) {
+    return leastLayout << STATE_BITS | state;
+  }
 
   /** The bytes of a size word. */
   public static long sizeOf(long word) {

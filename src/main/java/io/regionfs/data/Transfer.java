@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.ExposureMap.Entry;
 import io.regionfs.data.Workspaces.Workspace;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Exposures;
@@ -215,10 +216,15 @@ final class Transfer implements AutoCloseable {
 
   /** Notes what the batch has read from the slot, and returns the size word. */
   long slotRead() throws TransferException {
-    boolean isCopyNow = slot(Slot.STATE) == Slot.IS_COPY && source.target().copy() == 0;
+    boolean isCopyNow =
+        Slot.stateOf(slot(Slot.STATE)) == Slot.IS_COPY && source.target().copy() == 0;
     if (slot(Slot.INODE) != inode().value() || isCopyNow) {
       throw new TransferException(
           Reason.REMOTE_ACCESS, "the slot of region " + inode() + " is gone");
+    }
+    long least = Slot.leastLayoutOf(slot(Slot.STATE));
+    if (source.target().layoutVersion() < least) {
+      throw new NotPrimaryException(inode(), least);
     }
     long word = slot(Slot.SIZE);
     region.sizeWord(word);
@@ -267,7 +273,8 @@ final class Transfer implements AutoCloseable {
             .setOffset(from)
             .setLength(to - from)
             .setWrite(write)
-            .setKnowsCopies(true);
+            .setKnowsCopies(true)
+            .setForwards(true);
     return call(HomeCall.newBuilder().setExpose(range), to - from).getExposures();
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.dataserver;
 
+import io.regionfs.data.Extension;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.PageRuns;
 import io.regionfs.data.Regions;
@@ -34,6 +35,7 @@ import io.regionfs.store.RegionChanges;
 import io.regionfs.store.Staging;
 import io.regionfs.store.Wanted;
 import io.regionfs.verbs.Access;
+import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -86,6 +88,25 @@ final class DataCalls {
    * @param access the most that its keys may permit
    */
   Reply answer(HomeCall call, NodeId caller, Access access) {
+    LentRegion region =
+        dependsOnLayout(call) ? memory.findOrNull(new InodeId(call.getInode())) : null;
+    if (region == null) {
+      return answerUnfenced(call, caller, access);
+    }
+    region.layoutFence().enter(call.getLayoutVersion());
+    try {
+      return answerUnfenced(call, caller, access);
+    } finally {
+      region.layoutFence().leave();
+    }
+  }
+
+  /** A host can always give back what it holds. A fence changes the epoch, which fails a commit. */
+  private static boolean dependsOnLayout(HomeCall call) {
+    return call.hasLayoutVersion() && !call.hasCommitAppend() && !call.hasReturnWriteLease();
+  }
+
+  private Reply answerUnfenced(HomeCall call, NodeId caller, Access access) {
     boolean readOnly = access != Access.REMOTE_WRITE;
 
     InodeId inode = new InodeId(call.getInode());
@@ -96,6 +117,9 @@ final class DataCalls {
         boolean swaps = !readOnly && region.lentSlot().attach(call.getAttach().getHasAtomics());
         return HomeReplies.attached(
             region, inode, memory.slotPlace(region, access), swaps, memory.generation());
+      }
+      case FENCE -> {
+        return HomeReplies.fenced(memory.fence(inode, NodeId.NONE, call.getFence()));
       }
       case DROP -> {
         memory.drop(inode);
@@ -318,7 +342,9 @@ final class DataCalls {
   private static Reply stored(
       LentRegion region, Store ask, long length, MemoryBytes.Source source) {
     long offset = ask.getOffset();
-    if (ask.getAppend()) {
+    if (ask.getEnd() != 0) {
+      offset = extend(region, ask, length, source);
+    } else if (ask.getAppend()) {
       offset = append(region, length, source, ask.getId());
     } else if (ask.getRunsCount() > 0) {
       overwrite(region, ask, length, source);
@@ -333,6 +359,34 @@ final class DataCalls {
 
   private static void overwrite(
       LentRegion region, Store ask, long length, MemoryBytes.Source source) {
+    PageRuns runs = runs(ask, length);
+    long unused =
+        withCopy(
+            length,
+            source,
+            copy -> {
+              region.changes().overwrite(ask.getOffset(), runs, copy);
+              return 0;
+            });
+  }
+
+  private static long extend(LentRegion region, Store ask, long length, MemoryBytes.Source source) {
+    OffsetChecks.checkSize(ask.getEnd());
+    Extension extension =
+        new Extension(ask.getOffset(), runs(ask, length), ask.getEnd(), ask.getId());
+    if (ask.getTurn() == 0) {
+      takeTurn(region);
+    } else {
+      var unused = region.appendTurn().resume(ask.getTurn());
+    }
+    try {
+      return withCopy(length, source, copy -> region.changes().extend(extension, copy));
+    } finally {
+      region.appendTurn().leave();
+    }
+  }
+
+  private static PageRuns runs(Store ask, long length) {
     OffsetChecks.checkWrite(ask.getOffset(), length);
     PageRuns runs = new PageRuns(ask.getRunsCount() / 2);
     int end = 0;
@@ -344,10 +398,15 @@ final class DataCalls {
       end = ask.getRuns(i + 1);
       runs.add(start, end);
     }
-    long copy = Memory.allocate(length);
+    return runs;
+  }
+
+  /** Passes on the address of the bytes. */
+  private static long withCopy(long length, MemoryBytes.Source source, LongUnaryOperator use) {
+    long copy = Memory.allocate(Math.max(1, length));
     try {
       source.copy(0, copy, length);
-      region.changes().overwrite(ask.getOffset(), runs, copy);
+      return use.applyAsLong(copy);
     } finally {
       Memory.free(copy);
     }
@@ -362,7 +421,7 @@ final class DataCalls {
     boolean reserved = false;
     try {
       RegionChanges changes = region.changes();
-      boolean ordered = changes.order() != null || !changes.appends().isEmpty();
+      boolean ordered = changes.areOrdered();
       if (region.slot().isDirect() || (ordered && length != TURN_BYTES)) {
         return HomeReplies.reserved(region, 0, 0); // nothing is to be appended one-sided
       }

@@ -1,6 +1,7 @@
 package io.regionfs.dataserver;
 
 import com.google.errorprone.annotations.CheckReturnValue;
+import io.regionfs.data.Regions;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -12,6 +13,7 @@ import io.regionfs.proto.Attached;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.Exposures;
+import io.regionfs.proto.Fenced;
 import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.InodeList;
@@ -156,6 +158,17 @@ final class HomeReplies {
 
   static Reply sizeWord(long word) {
     return reply(HomeReply.newBuilder().setSizeWord(word));
+  }
+
+  static Reply fenced(Regions.Fenced fenced) {
+    return Reply.newBuilder()
+        .setHome(
+            HomeReply.newBuilder()
+                .setFenced(
+                    Fenced.newBuilder()
+                        .setFreeBytes(fenced.freeBytes())
+                        .setLimited(fenced.limited())))
+        .build();
   }
 
   static Reply oldWord(long word) {

@@ -85,8 +85,9 @@ final class HomeAttribute {
   }
 
   private void move(Attributes file, NodeId to) {
-    if (file.stripes().exist()) {
-      throw AttributeRefusal.of(Metadata.HOME, Errno.EPERM, "a striped file has several homes");
+    if (file.layout().hasSeveralParts()) {
+      throw AttributeRefusal.of(
+          Metadata.HOME, Errno.EPERM, "the parts of the file have several homes");
     }
     if (!file.home().equals(to)) {
       regions.move(file.inode(), file.home(), to);

@@ -21,6 +21,7 @@ import java.util.function.Function;
 final class Placement {
   private static final byte[] HOME = Metadata.HOME.getBytes(StandardCharsets.UTF_8);
   private static final byte[] STRIPE = Metadata.STRIPE.getBytes(StandardCharsets.UTF_8);
+  private static final byte[] REPLICAS = Metadata.REPLICAS.getBytes(StandardCharsets.UTF_8);
   private static final int MOST_ATTEMPTS = 10;
   private static final int MOST_REMEMBERED = 10_000;
 
@@ -52,7 +53,7 @@ final class Placement {
       Wish wish = wishes.getOrDefault(parent, Wish.NONE);
       try {
         NodeId home = choice.choose(wish.home);
-        return make.apply(file.at(layout(wish.stripe, home), wish.home, wish.stripe));
+        return make.apply(file.at(layout(file, wish.stripe, home), wish.home, wish.stripe));
       } catch (FsException e) {
         if (e.errno() != Errno.EREMCHG || attempt == MOST_ATTEMPTS) {
           throw e;
@@ -62,16 +63,22 @@ final class Placement {
     }
   }
 
-  /** As many hosts as asked for, or as there are. */
-  private Layout layout(String wish, NodeId home) {
+  /** As many stripes as asked for, or as there are hosts for: each replica needs its own. */
+  private Layout layout(NewInode file, String wish, NodeId home) {
     if (wish.isEmpty()) {
       return Layout.plain(home);
     }
     StripeWish asked = StripeWish.of(wish);
     List<NodeId> hosts = new ArrayList<>();
     hosts.add(home);
-    hosts.addAll(choice.others(home, asked.hosts() - 1));
-    return Layout.striped(asked.bytes(), hosts);
+    int replicas = replicas(file);
+    hosts.addAll(choice.others(home, asked.hosts() * replicas - 1));
+    return Layout.striped(asked.bytes(), hosts.subList(0, Math.max(1, hosts.size() / replicas)));
+  }
+
+  private int replicas(NewInode file) {
+    String wanted = attribute(file.parent(), REPLICAS);
+    return wanted.matches("[1-3]") ? Integer.parseInt(wanted) : Math.max(1, file.replicas());
   }
 
   private void learn(InodeId directory) {

@@ -1,13 +1,16 @@
 package io.regionfs.fs;
 
 import io.regionfs.data.Regions;
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.UserInput;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 /**
  * The attribute {@code regionfs.replicas}: on how many hosts the bytes of a file are, the home
@@ -33,14 +36,37 @@ final class ReplicasAttribute {
     Attributes attributes = requireFileOrDirectory(inode);
     int wanted = parse(value);
     if (wanted > 1 && attributes.type() == FileType.FILE && attributes.layout().hasSeveralParts()) {
-      throw AttributeRefusal.of(
-          Metadata.REPLICAS,
-          Errno.EINVAL,
-          "a striped file cannot have copies: copy it into a directory with this attribute");
+      requireHosts(attributes.layout(), wanted);
     }
     metadata.setXattr(
         inode, NAME, Integer.toString(wanted).getBytes(StandardCharsets.UTF_8), flags);
     tellHome(attributes, wanted);
+  }
+
+  /** A host keeps at most one replica of a file. */
+  private void requireHosts(Layout layout, int wanted) {
+    List<ClusterNode> nodes = metadata.recentNodes();
+    for (ClusterNode node : nodes) {
+      if (!node.knowsLayouts()) {
+        throw AttributeRefusal.of(
+            Metadata.REPLICAS,
+            Errno.EINVAL,
+            "host "
+                + node.name()
+                + " does not know copies of several parts: upgrade RegionFS there first");
+      }
+    }
+    int needed = layout.parts().size() * wanted;
+    if (nodes.stream().filter(ClusterNode::isLender).count() < needed) {
+      throw AttributeRefusal.of(
+          Metadata.REPLICAS,
+          Errno.EINVAL,
+          "the "
+              + layout.parts().size()
+              + " parts of the file and their copies need "
+              + needed
+              + " hosts: add hosts, or copy the file into a directory with this attribute");
+    }
   }
 
   private static int parse(byte[] value) {

@@ -7,10 +7,9 @@ import io.regionfs.data.OpenMemory;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.UnknownHostException;
@@ -51,14 +50,12 @@ record JoinedCluster(ClusterAddress address, ClusterClient client, boolean isRea
   @MustBeClosed
   @SuppressWarnings("MustBeClosedChecker") // closed with the result
   public OpenMemory memory(Attributes file, OpenMode mode, Runnable close) {
-    if (file.layout().hasSeveralParts()) {
-      throw new FsException(
-          Errno.EOPNOTSUPP, "the file's memory is on several hosts: use it as a file");
-    }
     if (file.size() == 0) {
-      client.regions().open(file.inode(), file.home(), true).close();
-      if (file.layout().wanted() > 1) {
-        client.regions().keepCopies(file.inode(), file.home(), file.layout().wanted());
+      for (NodeId host : file.layout().primaries()) {
+        client.regions().open(file.inode(), host, true).close();
+        if (file.layout().wanted() > 1) {
+          client.regions().keepCopies(file.inode(), host, file.layout().wanted());
+        }
       }
     }
     return new OpenMemory(

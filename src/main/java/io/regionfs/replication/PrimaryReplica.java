@@ -1,5 +1,6 @@
 package io.regionfs.replication;
 
+import io.regionfs.data.Extension;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.PageRuns;
 import io.regionfs.data.Region;
@@ -479,11 +480,52 @@ public final class PrimaryReplica implements ChangeOrder {
         });
   }
 
+  @Override
+  public long extend(Extension extension, long address) {
+    return inOrder(
+        () -> {
+          PageRuns runs = extension.runs();
+          if (region.changes().appends().find(extension.id()) == null) {
+            for (int run = 0; run < runs.size(); run++) {
+              region.reserve(extension.offset() + runs.start(run), runs.end(run) - runs.start(run));
+            }
+            extendCopies(extension, address);
+          }
+          return region.changes().extendHere(extension, address);
+        });
+  }
+
+  /** What exceeds a buffer reaches the backups in several steps, as a long append does. */
+  private void extendCopies(Extension extension, long address) {
+    PageRuns runs = extension.runs();
+    if (extension.span() <= PIECE_BYTES) {
+      hosts.withBuffer(
+          buffer -> {
+            new MemorySource(address).copy(0, buffer.address(), extension.span());
+            atCopies(
+                copy -> {
+                  long unused = copy.extend(extension, buffer, 0);
+                });
+          });
+      return;
+    }
+    for (int run = 0; run < runs.size(); run++) {
+      int start = runs.start(run);
+      writeCopies(
+          extension.offset() + start, runs.end(run) - start, new MemorySource(address + start));
+    }
+    extendCopies(
+        new Extension(extension.offset(), new PageRuns(0), extension.end(), extension.id()),
+        address);
+  }
+
   /** A word changes here first, which only a region that promises no copies can afford. */
   @Override
   public long changeWord(ChangeWord ask) {
     if (!isOnlyMoving()) {
-      throw new FsException(Errno.EOPNOTSUPP, "the file has copies at other hosts");
+      throw new FsException(
+          Errno.EOPNOTSUPP,
+          "the file has copies, and an atomic operation would change only one of them: set user.regionfs.replicas of the file to 1");
     }
     return inOrder(
         () -> {

@@ -1,6 +1,7 @@
 package io.regionfs.replication;
 
 import io.regionfs.data.ReadSink;
+import io.regionfs.data.RegionCopy;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
@@ -22,16 +23,15 @@ record ReplicaComparison(
    * Compares a part of the copies that count with the bytes here, while others go on changing the
    * region. A copy that differs is given up, so that it is made anew.
    *
-   * @return how many differed
+   * @param length how many bytes to compare; holes of all replicas do not count
    */
-  int compare(long from, long length) {
+  Compared compare(long from, long length) {
     Set<Backup> different = new HashSet<>();
+    long[] at = {from};
     hosts.withBuffer(
         buffer -> {
-          long[] at = {from};
-          while (at[0] < from + length
-              && copied.inOrder(() -> comparePiece(at, buffer, different))) {
-            at[0] += PIECE_BYTES;
+          for (long done = 0; done < length && at[0] >= 0; done += PIECE_BYTES) {
+            at[0] = copied.inOrder(() -> comparePiece(nextData(at[0]), buffer, different));
           }
         });
     copied.inOrder(
@@ -43,25 +43,44 @@ record ReplicaComparison(
             copied.tell();
           }
         });
-    return different.size();
+    return new Compared(Math.max(0, at[0]), different.size());
   }
 
-  /** Returns whether there is more to compare. */
-  private boolean comparePiece(long[] at, TransferBuffer buffer, Set<Backup> different) {
-    byte[] here = bytes(at[0], buffer, region::read);
+  /**
+   * @param next where to go on; 0: finished
+   * @param different how many backups differed
+   */
+  record Compared(long next, int different) {}
+
+  /** The first offset from this one on at which any replica has data, or else the size. */
+  private long nextData(long from) {
+    long size = Math.max(from, region.slot().size());
+    long here = region.nextData(from);
+    long[] nearest = {here < 0 ? size : here};
+    if (nearest[0] > from) {
+      copied.at(
+          copied.copies().stream().filter(Backup::isFilled).toList(),
+          one -> nearest[0] = Math.min(nearest[0], RegionCopy.next(one, from, false, size)));
+    }
+    return nearest[0];
+  }
+
+  /** Returns where the piece ends; −1 if the region ends within it. */
+  private long comparePiece(long offset, TransferBuffer buffer, Set<Backup> different) {
+    byte[] here = bytes(offset, buffer, region::read);
     for (Backup copy : copied.copies()) {
       if (copy.isFilled() && !different.contains(copy)) {
         copied.at(
             List.of(copy),
             one -> {
-              boolean equal = Arrays.equals(here, bytes(at[0], buffer, one::read));
+              boolean equal = Arrays.equals(here, bytes(offset, buffer, one::read));
               if (!equal || one.stat().size() != region.slot().size()) {
                 different.add(copy);
               }
             });
       }
     }
-    return here.length == PIECE_BYTES;
+    return here.length == PIECE_BYTES ? offset + PIECE_BYTES : -1;
   }
 
   /** The read of a region. */

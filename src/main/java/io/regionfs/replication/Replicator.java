@@ -366,6 +366,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
    */
   void serve(LentRegion region, Attributes file, boolean equal) {
     InodeId inode = file.inode();
+    if (file.layout().hasSeveralParts()) { // others may take this host for that of another part
+      boolean unused = region.slot().raiseLeastLayout(file.layout().version());
+    }
     ReplicaSet part = hosts.steps().ownPart(file.layout());
     if (!part.isReplicated()) {
       region.role().wantBackups(false);
@@ -438,13 +441,13 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     if (primary == null) {
       return CopiesChecked.getDefaultInstance();
     }
-    int different =
+    ReplicaComparison.Compared compared =
         new ReplicaComparison(inode, region, primary, hosts).compare(from, COMPARED_BYTES);
-    long next = from + COMPARED_BYTES;
+
     return CopiesChecked.newBuilder()
-        .setNext(next < region.slot().size() ? next : 0)
+        .setNext(compared.next())
         .setComplete((int) primary.copies().stream().filter(Backup::isFilled).count())
-        .setDifferent(different)
+        .setDifferent(compared.different())
         .build();
   }
 

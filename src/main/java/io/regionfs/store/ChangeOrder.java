@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.data.Extension;
 import io.regionfs.data.PageRuns;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.NodeId;
@@ -20,6 +21,8 @@ public interface ChangeOrder {
   void truncate(long size);
 
   void extend(long size);
+
+  long extend(Extension extension, long address);
 
   void allocate(FallocateMode mode, long offset, long length);
 

@@ -364,7 +364,21 @@ public final class LentMemory implements Regions {
   @Override
   @MustBeClosed
   public Region open(InodeId inode, NodeId home, boolean mayBeNew) {
-    return LocalRegion.patient(mayBeNew ? findOrMake(inode) : find(inode), traffic);
+    return open(inode, home, mayBeNew, ANY_LAYOUT);
+  }
+
+  @Override
+  @MustBeClosed
+  public Region open(InodeId inode, NodeId home, boolean mayBeNew, long layoutVersion) {
+    return LocalRegion.patient(mayBeNew ? findOrMake(inode) : find(inode), traffic, layoutVersion);
+  }
+
+  @Override
+  public Fenced fence(InodeId inode, NodeId home, long layoutVersion) {
+    LentRegion region = find(inode);
+    boolean limited = host.allowances().isLimited(region.lentSlot());
+    region.layoutFence().raise(layoutVersion);
+    return new Fenced(Math.max(0, host.budget().limitBytes() - host.budget().usedBytes()), limited);
   }
 
   @Override

@@ -52,6 +52,7 @@ public final class LentRegion {
   private final PassthroughTracker kernelUse;
   private final RegionRole role;
   private final RegionChanges changes;
+  private final LayoutFence layoutFence = new LayoutFence(this);
   private final RegionReaders readers = new RegionReaders();
 
   public LentRegion(InodeId inode, RegionSlot slot, RegionContext host, InstantSource clock) {
@@ -84,6 +85,10 @@ public final class LentRegion {
   /** The way to change the region for everybody but {@code PrimaryReplica}. */
   public RegionChanges changes() {
     return changes;
+  }
+
+  public LayoutFence layoutFence() {
+    return layoutFence;
   }
 
   public RegionReaders readers() {

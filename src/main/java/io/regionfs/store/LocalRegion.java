@@ -2,11 +2,14 @@ package io.regionfs.store;
 
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.ByteCounts;
+import io.regionfs.data.DeferredTurn;
+import io.regionfs.data.Extension;
 import io.regionfs.data.MappedBuffer;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.PageRuns;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
+import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
@@ -30,7 +33,11 @@ public final class LocalRegion implements Region {
 
   private final ByteCounts counts;
 
-  private LocalRegion(LentRegion region, boolean patient, ByteCounts counts) {
+  /** The version of the file's layout that the user of this object knows. */
+  private final long layoutVersion;
+
+  private LocalRegion(LentRegion region, boolean patient, ByteCounts counts, long layoutVersion) {
+    this.layoutVersion = layoutVersion;
     this.region = region;
     this.patient = patient;
     this.counts = counts;
@@ -38,7 +45,7 @@ public final class LocalRegion implements Region {
 
   /** For other hosts. They repeat what fails with EAGAIN. */
   public LocalRegion(LentRegion region) {
-    this(region, false, new ByteCounts());
+    this(region, false, new ByteCounts(), Regions.ANY_LAYOUT);
   }
 
   /**
@@ -46,15 +53,33 @@ public final class LocalRegion implements Region {
    *
    * @param counts counts what they read and write
    */
-  public static LocalRegion patient(LentRegion region, ByteCounts counts) {
-    return new LocalRegion(region, true, counts);
+  public static LocalRegion patient(LentRegion region, ByteCounts counts, long layoutVersion) {
+    return new LocalRegion(region, true, counts, layoutVersion);
+  }
+
+  private <T extends @Nullable Object> T fenced(Supplier<T> operation) {
+    region.layoutFence().enter(layoutVersion);
+    try {
+      return operation.get();
+    } finally {
+      region.layoutFence().leave();
+    }
+  }
+
+  private void runFenced(Runnable operation) {
+    region.layoutFence().enter(layoutVersion);
+    try {
+      operation.run();
+    } finally {
+      region.layoutFence().leave();
+    }
   }
 
   private <T> T allocating(Supplier<T> operation) {
     long start = System.nanoTime();
     while (true) {
       try {
-        return operation.get();
+        return fenced(operation);
       } catch (FsException e) {
         if (e.errno() != Errno.EAGAIN || !patient || region.lentSlot().isAboutToMove()) {
           throw e;
@@ -77,6 +102,10 @@ public final class LocalRegion implements Region {
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
     OffsetChecks.checkOffset(offset);
     OffsetChecks.checkOffset(length);
+    runFenced(() -> readAsPrimary(offset, length, staging, sink));
+  }
+
+  private void readAsPrimary(long offset, int length, TransferBuffer staging, ReadSink sink) {
     boolean[] done = {false};
     while (!done[0]) {
       region.changes().requireHome();
@@ -151,7 +180,7 @@ public final class LocalRegion implements Region {
 
   @Override
   public @Nullable BackingFile passThrough() {
-    return region.passThrough();
+    return this.<@Nullable BackingFile>fenced(region::passThrough);
   }
 
   @Override
@@ -162,29 +191,50 @@ public final class LocalRegion implements Region {
   @Override
   public RegionStat stat() {
     region.changes().requireHome();
-    return region.stat();
+    return fenced(region::stat);
   }
 
   @Override
   public void truncate(long size) {
     OffsetChecks.checkSize(size);
-    region.changes().truncate(size);
+    runFenced(() -> region.changes().truncate(size));
   }
 
   @Override
   public void extend(long size) {
     OffsetChecks.checkSize(size);
-    region.changes().extend(size);
+    runFenced(() -> region.changes().extend(size));
   }
 
   @Override
   public Turn takeTurn(long most) {
     region.appendTurn().enter();
     try {
-      return new LocalTurn(region.slot().epoch(), stat().size());
+      int epoch = region.slot().epoch();
+      long size = stat().size();
+      return region.changes().areOrdered() ? new OrderedTurn(size) : new LocalTurn(epoch, size);
     } catch (RuntimeException e) {
       region.appendTurn().leave();
       throw e;
+    }
+  }
+
+  private final class OrderedTurn extends DeferredTurn {
+    OrderedTurn(long size) {
+      super(size);
+    }
+
+    @Override
+    protected long extend(Extension extension, @Nullable TransferBuffer source, int position) {
+      long address = source == null ? 0 : from(source, position, extension.span()).addressOrZero();
+      long offset = allocating(() -> region.changes().extend(extension, address));
+      counts.written(extension.runs().bytes());
+      return offset;
+    }
+
+    @Override
+    public void close() {
+      region.appendTurn().leave();
     }
   }
 
@@ -209,10 +259,11 @@ public final class LocalRegion implements Region {
     }
 
     @Override
-    public void commit(long end) {
+    public long commit(long offset, long end, long id) {
       if (!region.lentSlot().commit(epoch, end)) {
         throw new FsException(Errno.EAGAIN, "the region was cut");
       }
+      return offset;
     }
 
     @Override
@@ -234,7 +285,7 @@ public final class LocalRegion implements Region {
 
   @Override
   public void setModified(Instant mtime) {
-    region.changes().setModified(mtime);
+    runFenced(() -> region.changes().setModified(mtime));
   }
 
   @Override
@@ -245,7 +296,7 @@ public final class LocalRegion implements Region {
   @Override
   public long seek(long offset, boolean hole) {
     OffsetChecks.checkOffset(offset);
-    return region.seek(offset, hole);
+    return fenced(() -> region.seek(offset, hole));
   }
 
   @Override

@@ -1,6 +1,8 @@
 package io.regionfs.store;
 
+import io.regionfs.data.Extension;
 import io.regionfs.data.PageRuns;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
@@ -145,6 +147,51 @@ public final class RegionChanges {
       region.shape().extend(size);
     } else {
       at.extend(size);
+    }
+  }
+
+  /** Whether appends have to go through this host, because of backups that it has or had. */
+  public boolean areOrdered() {
+    return order != null || !appends.isEmpty();
+  }
+
+  /**
+   * As {@link io.regionfs.data.Region#extend(Extension, io.regionfs.data.TransferBuffer, int)}. The
+   * caller has the turn to append.
+   *
+   * @param address of the byte at the extension's offset
+   */
+  public long extend(Extension extension, long address) {
+    ChangeOrder at = order;
+    return at == null ? extendHere(extension, address) : at.extend(extension, address);
+  }
+
+  /**
+   * The same without the backups. A backup that takes over has all of it and its id, or nothing.
+   */
+  public long extendHere(Extension extension, long address) {
+    synchronized (appends) {
+      Long done = appends.find(extension.id());
+      if (done != null) {
+        return done;
+      }
+      if (region.slot().isDirect()) {
+        throw new FsException(Errno.EAGAIN, "the region is about to move");
+      }
+      PageRuns runs = extension.runs();
+      int epoch;
+      do {
+        epoch = region.slot().epoch();
+        for (int run = 0; run < runs.size(); run++) {
+          int start = runs.start(run);
+          region.fill(
+              extension.offset() + start, runs.end(run) - start, new MemorySource(address + start));
+        }
+      } while (!region.lentSlot().commit(epoch, extension.end()));
+      if (isCopy || order != null) {
+        appends.add(extension.id(), extension.offset());
+      }
+      return extension.offset();
     }
   }
 

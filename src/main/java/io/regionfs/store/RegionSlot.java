@@ -167,11 +167,25 @@ public final class RegionSlot {
 
   /** One of {@link Slot#ALONE}, {@link Slot#MOVING}, … */
   public long state() {
-    return Memory.getLongVolatile(address + Slot.STATE);
+    return Slot.stateOf(Memory.getLongVolatile(address + Slot.STATE));
   }
 
-  public void setState(long state) {
-    Memory.putLongVolatile(address + Slot.STATE, state);
+  public synchronized void setState(long state) {
+    Memory.putLongVolatile(address + Slot.STATE, Slot.stateWord(state, leastLayout()));
+  }
+
+  /** See {@link LayoutFence}. */
+  public long leastLayout() {
+    return Slot.leastLayoutOf(Memory.getLongVolatile(address + Slot.STATE));
+  }
+
+  /** Returns false if the least version was at least this one before. */
+  public synchronized boolean raiseLeastLayout(long version) {
+    if (version <= leastLayout()) {
+      return false;
+    }
+    Memory.putLongVolatile(address + Slot.STATE, Slot.stateWord(state(), version));
+    return true;
   }
 
   boolean isMoving() {

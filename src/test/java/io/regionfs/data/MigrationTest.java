@@ -184,6 +184,9 @@ class MigrationTest {
     byte[] stripe = RegionBytes.pattern(1 << 16, 4);
     write(ONE, ONE, 0, Arrays.copyOf(DATA, 1 << 16));
     write(TWO, TWO, 1 << 16, stripe);
+    try (Region first = homes.regionsAt(ONE).open(INODE, ONE, false)) {
+      first.truncate(2 << 16); // the first part has the size
+    }
     Parallel.run(
         2,
         part -> {

@@ -300,6 +300,20 @@ final class MovingHomes implements AutoCloseable {
     failure = with;
   }
 
+  private volatile Runnable beforeChange = () -> {};
+
+  /** Runs once, when a host that is no primary next asks for a change of a layout. */
+  void beforeNextChange(Runnable action) {
+    beforeChange = action;
+  }
+
+  Attributes changeLayout(InodeId file, Layout next) {
+    Runnable action = beforeChange;
+    beforeChange = () -> {};
+    action.run();
+    return new Service(NodeId.NONE).change(file, next, false);
+  }
+
   private Metadata metadata() {
     return (Metadata)
         Proxy.newProxyInstance(
@@ -314,6 +328,8 @@ final class MovingHomes implements AutoCloseable {
                           .map(MovingHomes::node)
                           .toList();
                   case "sync" -> null;
+                  case "changeLayout" ->
+                      changeLayout((InodeId) arguments[0], (Layout) arguments[1]);
                   case "attributes" -> attributes((InodeId) arguments[0]);
                   default -> throw new UnsupportedOperationException(method.getName());
                 });

@@ -82,7 +82,8 @@ final class LayoutCommands {
 
   /** Whether a new file may have several parts. If not, it gets a plain layout. */
   private boolean maySpread(Inode file, Layout asked) {
-    return !PlacementXattrs.hasReplicas(file)
+    boolean copiesKnown = asked.version() > 0 && nodes.unawareOfLayouts() == null;
+    return (!PlacementXattrs.hasReplicas(file) || copiesKnown)
         && (!inodes.quotas().limitBytes(file) || countsParts())
         && nodes.unaware() == null
         && (FileLayouts.isKnownToOldNodes(asked) || nodes.unawareOfLayouts() == null);

@@ -1,0 +1,46 @@
+package io.regionfs.data;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A turn at a primary that orders all changes for its backups. The bytes go there with the commit,
+ * so that every replica gets them and the size at once. All of them must come from one buffer.
+ */
+public abstract class DeferredTurn implements Region.Turn {
+  private final long size;
+  private final List<Fill> fills = new ArrayList<>();
+
+  private record Fill(long offset, TransferBuffer source, int position, int length) {}
+
+  protected DeferredTurn(long size) {
+    this.size = size;
+  }
+
+  /** As {@link Region#extend(Extension, TransferBuffer, int)}, in this turn. */
+  protected abstract long extend(
+      Extension extension, @Nullable TransferBuffer source, int position);
+
+  @Override
+  public long size() {
+    return size;
+  }
+
+  @Override
+  public synchronized void fill(long offset, TransferBuffer source, int position, int length) {
+    fills.add(new Fill(offset, source, position, length));
+  }
+
+  @Override
+  public synchronized long commit(long offset, long end, long id) {
+    PageRuns runs = new PageRuns(fills.size());
+    for (Fill fill : fills) {
+      runs.add((int) (fill.offset - offset), (int) (fill.offset - offset) + fill.length);
+    }
+    Extension extension = new Extension(offset, runs, end, id);
+    return fills.isEmpty()
+        ? extend(extension, null, 0)
+        : extend(extension, fills.get(0).source, fills.get(0).position - runs.first());
+  }
+}

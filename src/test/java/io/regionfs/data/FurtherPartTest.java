@@ -1,0 +1,212 @@
+package io.regionfs.data;
+
+import static io.regionfs.data.MovingHomes.ONE;
+import static io.regionfs.data.MovingHomes.THREE;
+import static io.regionfs.data.MovingHomes.TWO;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import io.regionfs.verbs.Atomics;
+import io.regionfs.verbs.DeviceUnderTest;
+import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.soft.SeatedDevice;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** A file for which none of three hosts has room. Each has 10 MiB left. */
+@Timeout(120)
+@SuppressWarnings("MustBeClosedChecker") // closed after each test
+class FurtherPartTest {
+  private static final InodeId INODE = new InodeId(1);
+  private static final int MIB = 1 << 20;
+  private static final int FREE = 10 * MIB;
+
+  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
+  private final MovingHomes homes = new MovingHomes(device, ONE, TWO, THREE);
+  private final Fabric fabric = device.open();
+  private final RemoteRegions fourth = homes.remote(fabric);
+  private final Regions one = homes.regionsAt(ONE);
+  private final Regions other = homes.following(fourth);
+  private final RegionBytes ones = new RegionBytes(one);
+  private final RegionBytes others = new RegionBytes(other);
+  private final Region atOne = one.open(INODE, ONE, true);
+  private final Region elsewhere = other.open(INODE, ONE, false);
+
+  FurtherPartTest() throws IOException {
+    for (NodeId host : List.of(ONE, TWO, THREE)) {
+      try (Region ballast = fourth.open(new InodeId(100 + host.value()), host, true)) {
+        ballast.allocate(FallocateMode.ALLOCATE, 0, MovingHomes.MEMORY_BYTES - FREE);
+      }
+    }
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    atOne.close();
+    elsewhere.close();
+    ones.close();
+    others.close();
+    fourth.close();
+    homes.close();
+    fabric.close();
+    device.close();
+  }
+
+  private Layout layout() {
+    return homes.attributes(INODE).layout();
+  }
+
+  private static byte[] block(int number) {
+    return RegionBytes.pattern(MIB, number);
+  }
+
+  private static void assertBlocks(RegionBytes bytes, Region region, int count) {
+    for (int i = count - 1; i >= 0; i--) {
+      assertThat(Arrays.mismatch(bytes.read(region, (long) i * MIB, MIB), block(i)))
+          .as("block %d", i)
+          .isEqualTo(-1);
+    }
+  }
+
+  private void appendBlocks(int from, int to) {
+    for (int i = from; i < to; i++) {
+      assertThat(others.append(elsewhere, block(i))).isEqualTo((long) i * MIB);
+    }
+  }
+
+  @Test
+  void aFileFillsThePool() {
+    appendBlocks(0, 29);
+
+    assertThatThrownBy(() -> others.append(elsewhere, new byte[2 * MIB]))
+        .hasMessageContaining("ENOSPC");
+    assertThat(layout().parts()).hasSize(3);
+    assertThat(elsewhere.finalStat().size()).isEqualTo(29L * MIB);
+    assertThat(elsewhere.stat().allocatedBytes()).isEqualTo(29L * MIB);
+    assertBlocks(ones, atOne, 29);
+  }
+
+  @Test
+  void whoKnowsTheOldLayoutFindsTheNewPart() throws IOException {
+    appendBlocks(0, 10);
+    try (Region reader = other.open(INODE, ONE, false);
+        Region writer = other.open(INODE, ONE, false);
+        Region appender = other.open(INODE, ONE, false);
+        Region cutter = one.open(INODE, ONE, false);
+        Region kernel = one.open(INODE, ONE, false);
+        Region unused = other.open(INODE, ONE, false)) {
+      assertBlocks(others, reader, 10);
+      others.write(writer, 9 * MIB, block(9));
+      ones.write(atOne, 10 * MIB, block(99));
+      assertThat(layout().parts()).hasSize(2);
+
+      others.write(writer, 10 * MIB, block(10));
+      assertThat(others.append(appender, block(11))).isEqualTo(11L * MIB);
+      assertBlocks(others, reader, 12);
+      assertThat(kernel.passThrough()).isNull();
+      cutter.truncate(11 * MIB);
+      cutter.truncate(12 * MIB);
+      assertThat(others.read(reader, 11 * MIB, 100)).isEqualTo(new byte[100]);
+      homes.restart(ONE);
+      assertBlocks(others, unused, 11);
+    }
+  }
+
+  @Test
+  void theFenceMovesWithThePart() throws Exception {
+    appendBlocks(0, 11);
+    elsewhere.allocate(FallocateMode.PUNCH_HOLE, 0, 9 * MIB);
+    NodeId spare = layout().partOf(TWO) < 0 ? TWO : THREE;
+
+    assertThat(homes.move(INODE, ONE, spare)).isEmpty();
+    assertThat(homes.move(INODE, spare, ONE)).isEmpty();
+
+    try (Region stale = other.open(INODE, ONE, false)) {
+      assertThat(others.read(stale, 10 * MIB, MIB)).isEqualTo(block(10));
+    }
+  }
+
+  @Test
+  void writersOfHolesLoseNothing() {
+    atOne.truncate(14 * MIB);
+    ones.write(atOne, 13 * MIB, block(13));
+    CompletableFuture<Void> even =
+        CompletableFuture.runAsync(
+            () -> {
+              for (int i = 0; i < 8; i++) {
+                ones.write(atOne, (long) i * MIB, block(i));
+              }
+            });
+    others.write(elsewhere, 8 * MIB, block(8));
+    even.join();
+    for (int i = 9; i < 13; i++) {
+      others.write(elsewhere, (long) i * MIB, block(i));
+    }
+
+    assertBlocks(ones, atOne, 14);
+  }
+
+  @Test
+  void fallocateTakesSeveralHostsOrNothing() {
+    assertThatThrownBy(() -> atOne.allocate(FallocateMode.ALLOCATE, 0, 1L << 30))
+        .hasMessageContaining("ENOSPC");
+    assertThat(layout().parts()).hasSize(1);
+
+    atOne.allocate(FallocateMode.ALLOCATE, 0, 25 * MIB);
+
+    assertThat(elsewhere.stat().size()).isEqualTo(25L * MIB);
+    assertThat(elsewhere.stat().allocatedBytes()).isEqualTo(25L * MIB);
+  }
+
+  @Test
+  void aChangeThatComesTooLateIsMadeAgain() {
+    appendBlocks(0, 10);
+    homes.beforeNextChange(
+        () -> {
+          var unused = homes.changeLayout(INODE, layout()); // as one who has waited long enough
+          ones.write(atOne, 9 * MIB, block(9));
+        });
+    ones.write(atOne, 9 * MIB, block(99));
+
+    appendBlocks(10, 11);
+
+    assertBlocks(ones, atOne, 11);
+  }
+
+  @Test
+  void aFileThatTheKernelUsesStaysWhole() {
+    appendBlocks(0, 10);
+    try (BackingFile passed = atOne.passThrough()) {
+      assertThat(passed).isNotNull();
+      assertThatThrownBy(() -> appendBlocks(10, 11)).hasMessageContaining("ENOSPC");
+      assertThat(layout().parts()).hasSize(1);
+    }
+    appendBlocks(10, 11);
+    assertBlocks(ones, atOne, 11);
+  }
+
+  @Test
+  void aProgramThatUsesTheFileAsMemoryFollows() {
+    appendBlocks(0, 10);
+    try (RemoteMemory memory = fourth.openMemory(INODE, layout())) {
+      long word = 10 * MIB - Long.BYTES;
+      Words.put(memory, word, 5);
+      appendBlocks(10, 11);
+
+      assertThat(Words.add(memory, word, 2)).isEqualTo(5);
+      assertThat(Words.get(memory, word)).isEqualTo(7);
+      Words.put(memory, 10 * MIB, 1);
+      assertThat(ones.read(atOne, word, 9)).isEqualTo(new byte[] {7, 0, 0, 0, 0, 0, 0, 0, 1});
+      assertThatThrownBy(() -> Words.put(memory, 11 * MIB, 1)).hasMessageContaining("ENXIO");
+    }
+  }
+}
