@@ -21,10 +21,11 @@ public record ControlCommand<Q, R>(
 
   private static final Duration USUAL = Duration.ofSeconds(20);
 
-  public static final ControlCommand<Empty, Object> STATUS =
-      new ControlCommand<>("status", Empty.class, Object.class, USUAL);
-  public static final ControlCommand<HostMessages.ActivityRequest, Object> ACTIVITY =
-      new ControlCommand<>("activity", HostMessages.ActivityRequest.class, Object.class, USUAL);
+  public static final ControlCommand<Empty, NodeStatus> STATUS =
+      new ControlCommand<>("status", Empty.class, NodeStatus.class, USUAL);
+  public static final ControlCommand<HostMessages.ActivityRequest, ActivityReply> ACTIVITY =
+      new ControlCommand<>(
+          "activity", HostMessages.ActivityRequest.class, ActivityReply.class, USUAL);
   public static final ControlCommand<Empty, HostMessages.ServiceAccess> REPLICAS =
       new ControlCommand<>("replicas", Empty.class, HostMessages.ServiceAccess.class, USUAL);
   public static final ControlCommand<Empty, HostMessages.Hosts> HOSTS =

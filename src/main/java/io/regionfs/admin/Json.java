@@ -26,10 +26,10 @@ public final class Json {
   /** A record that is written as the array of its components. New components go to the end. */
   public interface Tuple {}
 
-  /** A record that is written without the components that are null. */
+  /** A record that is written without some components; by default those that are null. */
   public interface Sparse {
-    default boolean omitsNull(String field) {
-      return true;
+    default boolean omits(String field, boolean isNull) {
+      return isNull;
     }
   }
 

@@ -27,7 +27,7 @@ public final class QuotaMessages {
     @Nullable String directory();
 
     @Override
-    default boolean omitsNull(String field) {
+    default boolean omits(String field, boolean isNull) {
       return field.equals(user() == null ? "user" : "directory");
     }
   }

@@ -51,9 +51,8 @@ final class RecordAdapters implements TypeAdapterFactory {
         JsonElement field = fields.get(name);
         if (value instanceof Json.Tuple) {
           values.add(field);
-        } else if (!(field.isJsonNull()
-            && value instanceof Json.Sparse sparse
-            && sparse.omitsNull(name))) {
+        } else if (!(value instanceof Json.Sparse sparse
+            && sparse.omits(name, field.isJsonNull()))) {
           object.add(name, field);
         }
       }

@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
 import io.regionfs.archive.Progress;
+import io.regionfs.model.Sizes;
 import io.regionfs.posix.Processes;
 import io.regionfs.threads.DaemonThreads;
 import java.io.PrintWriter;
@@ -38,7 +39,7 @@ final class ArchiveReport implements AutoCloseable {
       while (true) {
         Thread.sleep(PAUSE_MILLIS);
         long perSecond = (long) (progress.bytes() / seconds());
-        err.print(CLEAR_LINE + amount() + ", " + StatusText.bytes(perSecond) + "/s");
+        err.print(CLEAR_LINE + amount() + ", " + Sizes.format(perSecond) + "/s");
         err.flush();
       }
     } catch (InterruptedException e) {
@@ -49,7 +50,7 @@ final class ArchiveReport implements AutoCloseable {
 
   /** How much has been done. */
   String amount() {
-    return "%,d files, %s".formatted(progress.files(), StatusText.bytes(progress.bytes()));
+    return "%,d files, %s".formatted(progress.files(), Sizes.format(progress.bytes()));
   }
 
   /**

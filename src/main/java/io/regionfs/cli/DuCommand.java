@@ -5,6 +5,7 @@ import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
 import io.regionfs.admin.TreeWalk;
+import io.regionfs.model.Sizes;
 import io.regionfs.posix.Users;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -135,7 +136,7 @@ final class DuCommand implements Callable<Integer> {
     out.printf("%10s %10s%n", "memory", "files");
     for (Map.Entry<String, Use> one : sorted) {
       Use use = one.getValue();
-      out.printf("%10s %10d  %s%n", StatusText.bytes(use.bytes), use.files, one.getKey());
+      out.printf("%10s %10d  %s%n", Sizes.format(use.bytes), use.files, one.getKey());
     }
   }
 }

@@ -1,7 +1,8 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.NodeStatus;
+import io.regionfs.model.Sizes;
 import java.io.PrintWriter;
-import java.util.Map;
 
 /** Formats the part about a node's device in the answer to {@code status}. */
 final class FabricText {
@@ -9,42 +10,42 @@ final class FabricText {
 
   private FabricText() {}
 
-  static void print(Map<?, ?> fabric, Map<?, ?> regions, PrintWriter out) {
+  static void print(NodeStatus.Device fabric, NodeStatus.Regions regions, PrintWriter out) {
     StatusText.line(
         out,
         "pinned",
-        StatusText.bytes(regions.get("pinnedBytes"))
+        Sizes.format(regions.pinnedBytes())
             + " of "
-            + StatusText.bytes(fabric.get("pinnedLimitBytes"))
+            + Sizes.format(fabric.pinnedLimitBytes())
             + " for other hosts to reach, "
-            + StatusText.bytes(fabric.get("registeredBytes"))
+            + Sizes.format(fabric.registeredBytes())
             + " registered in all");
-    if (Long.valueOf(SOFTWARE_PORT).equals(fabric.get("port"))) {
+    if (fabric.port() == SOFTWARE_PORT) {
       return;
     }
     StatusText.line(
         out,
         "device",
-        fabric.get("registrations")
+        fabric.registrations()
             + " of "
-            + fabric.get("registrationsLimit")
+            + fabric.registrationsLimit()
             + " memory regions, locked memory "
-            + fabric.get("memoryLock")
-            + (Boolean.TRUE.equals(fabric.get("onDemandPaging")) ? ", paging on demand" : ""));
+            + fabric.memoryLock()
+            + (fabric.onDemandPaging() ? ", paging on demand" : ""));
     StatusText.line(
         out,
         "",
         "MTU "
-            + fabric.get("mtu")
+            + fabric.mtu()
             + ", inline "
-            + fabric.get("inlineBytes")
+            + fabric.inlineBytes()
             + ", queues of "
-            + fabric.get("queueDepth")
+            + fabric.queueDepth()
             + ", completion queues of "
-            + fabric.get("completionQueueDepth")
+            + fabric.completionQueueDepth()
             + ", "
-            + fabric.get("readsAndAtomics")
+            + fabric.readsAndAtomics()
             + " reads at a time, atomics: "
-            + fabric.get("atomics"));
+            + fabric.atomics());
   }
 }

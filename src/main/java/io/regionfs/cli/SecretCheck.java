@@ -13,7 +13,6 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -70,8 +69,7 @@ final class SecretCheck {
 
   private static boolean isOpen(RunningMounts.Entry node) {
     try {
-      Map<String, @Nullable Object> status = node.control().askForJson(ControlCommand.STATUS);
-      return Boolean.TRUE.equals(StatusText.map(status, "node").get("openToAll"));
+      return node.control().ask(ControlCommand.STATUS).node().openToAll();
     } catch (CommandException e) {
       return false; // 'status' says what is wrong with it
     }

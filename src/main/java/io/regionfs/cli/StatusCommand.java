@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.Json;
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.Program;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
@@ -58,7 +59,7 @@ final class StatusCommand implements Callable<Integer> {
       if (json) {
         out.println(Json.write(status));
       } else {
-        StatusText.print(status, out);
+        StatusText.print(Json.convert(status, NodeStatus.class), out);
       }
       out.flush();
     }

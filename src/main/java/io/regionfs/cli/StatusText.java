@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.HostMessages;
-import io.regionfs.admin.Json;
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.daemon.OpenPorts;
 import io.regionfs.model.Sizes;
 import java.io.PrintWriter;
@@ -14,94 +14,94 @@ import org.jspecify.annotations.Nullable;
 final class StatusText {
   private StatusText() {}
 
-  static void print(Map<String, @Nullable Object> status, PrintWriter out) {
-    Map<?, ?> node = map(status, "node");
-    Map<?, ?> metadata = map(status, "metadata");
-    Map<?, ?> capacity = map(status, "capacity");
-    Map<?, ?> fabric = map(status, "fabric");
-    line(out, "mount", node.get("mountPoint") + "  (process " + node.get("pid") + ")");
+  static void print(NodeStatus status, PrintWriter out) {
+    NodeStatus.Node node = status.node();
+    NodeStatus.Service metadata = status.metadata();
+    NodeStatus.Capacity capacity = status.capacity();
+    NodeStatus.Device fabric = status.fabric();
+    line(out, "mount", node.mountPoint() + "  (process " + node.pid() + ")");
     line(
         out,
         "node",
-        node.get("id")
+        node.id()
             + " "
-            + node.get("name")
+            + node.name()
             + ", calls at "
-            + node.get("rpcAddress")
+            + node.rpcAddress()
             + ", memory at "
-            + node.get("dataAddress"));
+            + node.dataAddress());
     line(
         out,
         "access",
-        Boolean.TRUE.equals(node.get("openToAll"))
+        node.openToAll()
             ? "OPEN to whoever reaches these ports: " + OpenPorts.ADVICE
-            : Boolean.TRUE.equals(node.get("secret"))
+            : node.secret()
                 ? "for hosts that know the cluster's secret"
-                    + (Boolean.TRUE.equals(fabric.get("encrypted")) ? ", encrypted" : "")
+                    + (fabric.encrypted() ? ", encrypted" : "")
                 : "from this host only");
-    line(out, "requests", "from the kernel by " + node.get("transport"));
-    line(out, "files here", "served " + node.get("filesAtHome"));
-    pageCache(map(status, "pageCache"), out);
-    line(out, "fabric", String.valueOf(fabric.get("description")));
+    line(out, "requests", "from the kernel by " + node.transport());
+    line(out, "files here", "served " + node.filesAtHome());
+    pageCache(status.pageCache(), out);
+    line(out, "fabric", fabric.description());
     line(
         out,
         "metadata",
-        Boolean.TRUE.equals(metadata.get("reachable"))
-            ? metadata.get("leader")
-                + (Boolean.TRUE.equals(metadata.get("embedded")) ? " (in this node)" : "")
+        metadata.reachable()
+            ? metadata.leader()
+                + (Boolean.TRUE.equals(metadata.embedded()) ? " (in this node)" : "")
                 + ", "
-                + metadata.get("inodes")
+                + metadata.inodes()
                 + " inodes"
                 + replicas(metadata)
-            : "does not answer: " + metadata.get("error"));
+            : "does not answer: " + metadata.error());
     troubles(status, out);
     line(
         out,
         "lent here",
-        used(capacity, "ownUsedBytes", "ownBytes")
+        used(capacity.ownUsedBytes(), capacity.ownBytes())
             + " in "
-            + node.get("memoryDirectory")
-            + ("never".equals(fabric.get("hugePages"))
+            + node.memoryDirectory()
+            + ("never".equals(fabric.hugePages())
                 ? ""
-                : " (huge pages: " + fabric.get("hugePages") + ")"));
-    if (capacity.containsKey("clusterBytes")) {
-      line(out, "cluster", used(capacity, "clusterUsedBytes", "clusterBytes"));
+                : " (huge pages: " + fabric.hugePages() + ")"));
+    if (capacity.clusterBytes() != null && capacity.clusterUsedBytes() != null) {
+      line(out, "cluster", used(capacity.clusterUsedBytes(), capacity.clusterBytes()));
     }
-    copies(map(status, "copies"), out);
-    FabricText.print(fabric, map(status, "regions"), out);
-    line(out, "data calls", calls(map(status, "homeCalls")));
-    List<HostMessages.Host> nodes =
-        list(status, "nodes").stream()
-            .map(one -> Json.convert(one, HostMessages.Host.class))
-            .toList();
+    copies(status.copies(), out);
+    FabricText.print(fabric, status.regions(), out);
+    line(out, "data calls", calls(status.homeCalls()));
+    List<HostMessages.Host> nodes = status.nodes();
     if (!nodes.isEmpty()) {
       out.println();
       nodes(nodes, out);
     }
   }
 
-  private static void pageCache(Map<?, ?> cache, PrintWriter out) {
-    if (cache.get("enabled") instanceof Boolean enabled) {
+  private static void pageCache(NodeStatus.@Nullable PageCache cache, PrintWriter out) {
+    if (cache != null) {
       line(
           out,
           "page cache",
-          enabled
+          cache.enabled()
               ? String.format(
-                  "%s hits, %s misses, %s recalls",
-                  cache.get("hits"), cache.get("misses"), cache.get("recalls"))
+                  "%s hits, %s misses, %s recalls", cache.hits(), cache.misses(), cache.recalls())
               : "off");
     }
   }
 
-  private static void copies(Map<?, ?> copies, PrintWriter out) {
-    if (copies.get("held") instanceof Long held && held > 0) {
-      line(out, "copies", held + " of other hosts' files");
+  private static void copies(NodeStatus.@Nullable Copies copies, PrintWriter out) {
+    if (copies == null) {
+      return;
     }
-    if (copies.get("incompleteFiles") instanceof Long files && files > 0) {
+    if (copies.held() > 0) {
+      line(out, "copies", copies.held() + " of other hosts' files");
+    }
+    long files = copies.incompleteFiles();
+    if (files > 0) {
       line(
           out,
           "to copy",
-          bytes(copies.get("missingBytes"))
+          Sizes.format(copies.missingBytes())
               + " for "
               + files
               + (files == 1 ? " file" : " files")
@@ -109,17 +109,14 @@ final class StatusText {
     }
   }
 
-  private static String replicas(Map<?, ?> metadata) {
-    List<?> replicas = list(metadata, "replicas");
+  private static String replicas(NodeStatus.Service metadata) {
+    List<NodeStatus.Replica> replicas = metadata.replicas();
     if (replicas.size() < 2) {
       return "";
     }
-    long answering =
-        replicas.stream()
-            .filter(r -> r instanceof Map<?, ?> one && Boolean.TRUE.equals(one.get("reachable")))
-            .count();
+    long answering = replicas.stream().filter(NodeStatus.Replica::reachable).count();
     return ", leads in term "
-        + metadata.get("term")
+        + metadata.term()
         + ", "
         + answering
         + " of "
@@ -127,19 +124,15 @@ final class StatusText {
         + " replicas answer";
   }
 
-  private static void troubles(Map<?, ?> status, PrintWriter out) {
-    if (!status.containsKey("trouble")) { // a node of version 0.2
-      for (String part : List.of("metadata", "node", "fabric")) {
-        if (map(status, part).get("trouble") instanceof String text && !text.isEmpty()) {
-          line(out, "TROUBLE", text);
-        }
-      }
+  private static void troubles(NodeStatus status, PrintWriter out) {
+    if (status.hurtFiles() == null && status.trouble().isEmpty()) { // a node of version 0.2
+      Stream.of(status.metadata().trouble(), status.node().trouble(), status.fabric().trouble())
+          .filter(text -> text != null && !text.isEmpty())
+          .forEach(text -> line(out, "TROUBLE", text));
     }
-    for (Object element : list(status, "trouble")) {
-      if (element instanceof Map<?, ?> trouble) {
-        line(out, "TROUBLE", TopTable.problem(trouble));
-        line(out, "", "-> " + TopTable.cure(trouble));
-      }
+    for (NodeStatus.Trouble trouble : status.trouble()) {
+      line(out, "TROUBLE", TopTable.problem(trouble));
+      line(out, "", "-> " + TopTable.cure(trouble));
     }
   }
 
@@ -156,7 +149,7 @@ final class StatusText {
           node.name(),
           down ? "down" : "up",
           down ? "-" : lends(node),
-          down ? "-" : bytes(node.usedBytes()),
+          down ? "-" : Sizes.format(node.usedBytes()),
           down ? "-" : node.regions(),
           version(node.version()),
           node.rpcAddress(),
@@ -174,7 +167,7 @@ final class StatusText {
     if (node.program()) {
       return "program";
     }
-    return node.readOnly() ? "read-only" : bytes(node.capacityBytes());
+    return node.readOnly() ? "read-only" : Sizes.format(node.capacityBytes());
   }
 
   /** Older programs do not tell their version. */
@@ -182,40 +175,23 @@ final class StatusText {
     return version == null || version.equals("") ? "?" : version.toString();
   }
 
-  private static String calls(Map<?, ?> calls) {
+  private static String calls(Map<String, Long> calls) {
     StringBuilder text = new StringBuilder();
     calls.forEach(
         (kind, count) -> {
-          if (!Long.valueOf(0).equals(count)) {
+          if (count != 0) {
             text.append(text.length() == 0 ? "" : ", ").append(count).append(' ').append(kind);
           }
         });
     return text.length() == 0 ? "none answered" : text.toString();
   }
 
-  private static String used(Map<?, ?> capacity, String used, String total) {
-    return bytes(capacity.get(used)) + " used of " + bytes(capacity.get(total));
-  }
-
-  static String bytes(@Nullable Object value) {
-    return value instanceof Long number ? Sizes.format(number) : "?";
+  private static String used(long used, long total) {
+    return Sizes.format(used) + " used of " + Sizes.format(total);
   }
 
   /** Prints a line. Without a label, it continues the line before. */
   static void line(PrintWriter out, String label, String text) {
     out.printf("%-11s %s%n", label.isEmpty() ? "" : label + ":", text);
-  }
-
-  static Map<?, ?> map(Map<?, ?> from, String key) {
-    return from.get(key) instanceof Map<?, ?> map ? map : Map.of();
-  }
-
-  /** 0 if there is none. */
-  static long number(Map<?, ?> from, String key) {
-    return from.get(key) instanceof Long number ? number : 0;
-  }
-
-  static List<?> list(Map<?, ?> from, String key) {
-    return from.get(key) instanceof List<?> list ? list : List.of();
   }
 }

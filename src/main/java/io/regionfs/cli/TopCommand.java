@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
@@ -82,7 +83,8 @@ final class TopCommand implements Callable<Integer> {
     if (batch || json || !terminal) {
       print(node, seconds);
     } else {
-      try (TopScreen screen = new TopScreen(over -> ask(node, over), seconds)) {
+      try (TopScreen screen =
+          new TopScreen(over -> Json.convert(ask(node, over), ActivityReply.class), seconds)) {
         screen.run(count == null ? 0 : count);
       }
     }
@@ -138,7 +140,7 @@ final class TopCommand implements Callable<Integer> {
       if (json) {
         out.println(Json.write(report));
       } else {
-        TopTable.of(report, TopTable.Order.REQUESTS, false, 0)
+        TopTable.of(Json.convert(report, ActivityReply.class), TopTable.Order.REQUESTS, false, 0)
             .forEach(line -> out.println(line.text().stripTrailing()));
       }
       left--;

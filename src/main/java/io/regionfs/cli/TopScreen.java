@@ -1,11 +1,11 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.CommandException;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
@@ -58,7 +58,7 @@ final class TopScreen implements AutoCloseable {
   private final Terminal terminal;
   private final Display display;
   private final Thread restoring = new Thread(this::restore, "terminal-restore");
-  private final LongFunction<Map<String, @Nullable Object>> node;
+  private final LongFunction<ActivityReply> node;
   private volatile boolean resized;
   private volatile boolean ended;
   private double seconds;
@@ -67,14 +67,14 @@ final class TopScreen implements AutoCloseable {
   private boolean help;
   private int skip;
   private @Nullable StringBuilder input;
-  private @Nullable Map<String, @Nullable Object> report;
+  private @Nullable ActivityReply report;
   private String failure = "";
 
   /**
    * @param node asks a node for its report, with rates over so many seconds
    * @param seconds between refreshes
    */
-  TopScreen(LongFunction<Map<String, @Nullable Object>> node, double seconds) throws IOException {
+  TopScreen(LongFunction<ActivityReply> node, double seconds) throws IOException {
     this.node = node;
     this.seconds = seconds;
     terminal = TerminalBuilder.builder().system(true).provider("exec").dumb(false).build();
@@ -108,7 +108,7 @@ final class TopScreen implements AutoCloseable {
   void run(long times) throws IOException {
     long shown = 0;
     long next = System.nanoTime();
-    CompletableFuture<Map<String, @Nullable Object>> asked = null;
+    CompletableFuture<ActivityReply> asked = null;
     while (!ended && (times == 0 || shown < times)) {
       if (asked == null && System.nanoTime() - next >= 0) {
         next = System.nanoTime() + (long) (seconds * TimeUnit.SECONDS.toNanos(1));
@@ -141,7 +141,7 @@ final class TopScreen implements AutoCloseable {
     }
   }
 
-  private void take(CompletableFuture<Map<String, @Nullable Object>> asked) {
+  private void take(CompletableFuture<ActivityReply> asked) {
     try {
       report = asked.join();
       failure = "";

@@ -1,5 +1,8 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.ActivityReply;
+import io.regionfs.admin.ActivityReply.Host;
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.TerminalText;
 import java.time.Instant;
@@ -10,7 +13,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Formats the answer to {@code activity} as the lines of {@code regionfs top}. */
@@ -55,43 +58,42 @@ final class TopTable {
   /**
    * @param skip how many hosts and files are left out at the beginning
    */
-  static List<Line> of(Map<?, ?> report, Order order, boolean reverse, int skip) {
+  static List<Line> of(ActivityReply report, Order order, boolean reverse, int skip) {
     TopTable table = new TopTable();
-    List<Map<?, ?>> hosts = new ArrayList<>(maps(report, "hosts"));
+    List<Host> hosts = new ArrayList<>(report.hosts());
     table.summary(report, hosts);
     hosts.sort(comparator(order, reverse));
     table.hosts(hosts.subList(Math.min(skip, hosts.size()), hosts.size()));
-    List<Map<?, ?>> files = maps(report, "files");
+    List<ActivityReply.FileUse> files = report.files();
     if (!files.isEmpty()) {
       table.files(files.subList(Math.min(skip, files.size()), files.size()));
     }
     return table.lines;
   }
 
-  private static Comparator<Map<?, ?>> comparator(Order order, boolean reverse) {
-    Comparator<Map<?, ?>> byName = Comparator.comparing(host -> String.valueOf(host.get("name")));
-    Comparator<Map<?, ?>> byValue =
-        Comparator.<Map<?, ?>>comparingDouble(host -> value(host, order)).reversed();
-    Comparator<Map<?, ?>> all = order == Order.NAME ? byName : byValue.thenComparing(byName);
+  private static Comparator<Host> comparator(Order order, boolean reverse) {
+    Comparator<Host> byName = Comparator.comparing(Host::name);
+    Comparator<Host> byValue =
+        Comparator.<Host>comparingDouble(host -> value(host, order)).reversed();
+    Comparator<Host> all = order == Order.NAME ? byName : byValue.thenComparing(byName);
     return reverse ? all.reversed() : all;
   }
 
-  private static double value(Map<?, ?> host, Order order) {
+  private static double value(Host host, Order order) {
     return switch (order) {
       case NAME -> 0;
-      case MEMORY -> number(host, "usedBytes");
-      case REQUESTS -> rate(host, "reads") + rate(host, "writes") + rate(host, "others");
-      case BYTES -> number(host, "readBytes") + number(host, "writtenBytes");
-      case LATENCY -> Math.max(mean(host, "reads"), mean(host, "writes"));
+      case MEMORY -> host.usedBytes();
+      case REQUESTS -> host.reads().rate() + host.writes().rate() + host.others().rate();
+      case BYTES -> host.readBytes() + host.writtenBytes();
+      case LATENCY -> Math.max(host.reads().meanMicros(), host.writes().meanMicros());
     };
   }
 
-  private void summary(Map<?, ?> report, List<Map<?, ?>> hosts) {
-    long down = hosts.stream().filter(host -> "down".equals(host.get("state"))).count();
-    Map<?, ?> metadata = StatusText.map(report, "metadata");
+  private void summary(ActivityReply report, List<Host> hosts) {
+    long down = hosts.stream().filter(host -> "down".equals(host.state())).count();
+    NodeStatus.Service metadata = report.metadata();
     LocalTime time =
-        LocalTime.ofInstant(
-            Instant.ofEpochMilli((long) number(report, "time")), ZoneId.systemDefault());
+        LocalTime.ofInstant(Instant.ofEpochMilli(report.time()), ZoneId.systemDefault());
     plain(
         "regionfs top - "
             + CLOCK.format(time)
@@ -100,86 +102,86 @@ final class TopTable {
             + (hosts.size() - down == 1 ? " host" : " hosts")
             + (down > 0 ? ", " + down + " down" : "")
             + "; metadata at "
-            + (Boolean.TRUE.equals(metadata.get("reachable"))
-                ? metadata.get("leader") + ", " + metadata.get("inodes") + " inodes"
+            + (metadata.reachable()
+                ? metadata.leader() + ", " + metadata.inodes() + " inodes"
                 : "?"));
     plain(
         String.format(
             Locale.ROOT,
             "Memory %s used of %s; reads %s/s, %s/s; writes %s/s, %s/s; others %s/s",
-            Sizes.format(sum(hosts, "usedBytes")),
-            Sizes.format(sum(hosts, "lentBytes")),
-            count(hosts.stream().mapToDouble(host -> rate(host, "reads")).sum()),
-            Sizes.format(sum(hosts, "readBytes")),
-            count(hosts.stream().mapToDouble(host -> rate(host, "writes")).sum()),
-            Sizes.format(sum(hosts, "writtenBytes")),
-            count(hosts.stream().mapToDouble(host -> rate(host, "others")).sum())));
-    if (sum(hosts, "pageCacheHits") + sum(hosts, "pageCacheMisses") > 0) {
+            Sizes.format(sum(hosts, Host::usedBytes)),
+            Sizes.format(sum(hosts, Host::lentBytes)),
+            count(hosts.stream().mapToDouble(host -> host.reads().rate()).sum()),
+            Sizes.format(sum(hosts, Host::readBytes)),
+            count(hosts.stream().mapToDouble(host -> host.writes().rate()).sum()),
+            Sizes.format(sum(hosts, Host::writtenBytes)),
+            count(hosts.stream().mapToDouble(host -> host.others().rate()).sum())));
+    if (sum(hosts, Host::pageCacheHits) + sum(hosts, Host::pageCacheMisses) > 0) {
       plain(
           String.format(
               "Page cache since the mounts began: %s hits, %s misses, %s recalls",
-              sum(hosts, "pageCacheHits"),
-              sum(hosts, "pageCacheMisses"),
-              sum(hosts, "pageCacheRecalls")));
+              sum(hosts, Host::pageCacheHits),
+              sum(hosts, Host::pageCacheMisses),
+              sum(hosts, Host::pageCacheRecalls)));
     }
-    for (Map<?, ?> trouble : maps(report, "trouble")) {
+    for (NodeStatus.Trouble trouble : report.trouble()) {
       lines.add(new Line("TROUBLE " + problem(trouble) + " -> " + cure(trouble), Style.TROUBLE));
     }
     plain("");
   }
 
-  static String problem(Map<?, ?> trouble) {
-    String host = printable(trouble.get("host"));
-    return (host.isEmpty() ? "" : host + " ") + printable(trouble.get("text"));
+  static String problem(NodeStatus.Trouble trouble) {
+    String host = printable(trouble.host());
+    return (host.isEmpty() ? "" : host + " ") + printable(trouble.text());
   }
 
-  static String cure(Map<?, ?> trouble) {
-    return printable(trouble.get("cure"));
+  static String cure(NodeStatus.Trouble trouble) {
+    return printable(trouble.cure());
   }
 
-  private void hosts(List<Map<?, ?>> hosts) {
+  private void hosts(List<Host> hosts) {
     title(
         String.format(
             HOSTS, "HOST", "MEM", "%MEM", "READ/s", "B/s", "TIME", "WRIT/s", "B/s", "TIME",
             "OTHR/s", "TIME", "KFILE"));
-    for (Map<?, ?> host : hosts) {
-      String name = printable(host.get("name"));
-      if (!"up".equals(host.get("state"))) {
-        lines.add(new Line(String.format("%-10.10s %s", name, host.get("state")), Style.TROUBLE));
+    for (Host host : hosts) {
+      String name = printable(host.name());
+      if (!host.isUp()) {
+        lines.add(new Line(String.format("%-10.10s %s", name, host.state()), Style.TROUBLE));
         continue;
       }
       plain(
           String.format(
               HOSTS,
               name,
-              bytes(number(host, "usedBytes")),
-              Math.round(100 * number(host, "usedBytes") / Math.max(1, number(host, "lentBytes"))),
-              count(rate(host, "reads")),
-              bytes(number(host, "readBytes")),
-              time(mean(host, "reads")),
-              count(rate(host, "writes")),
-              bytes(number(host, "writtenBytes")),
-              time(mean(host, "writes")),
-              count(rate(host, "others")),
-              time(mean(host, "others")),
-              count(number(host, "passthroughFiles"))));
+              bytes(host.usedBytes()),
+              Math.round(100.0 * host.usedBytes() / Math.max(1, host.lentBytes())),
+              count(host.reads().rate()),
+              bytes(host.readBytes()),
+              time(host.reads().meanMicros()),
+              count(host.writes().rate()),
+              bytes(host.writtenBytes()),
+              time(host.writes().meanMicros()),
+              count(host.others().rate()),
+              time(host.others().meanMicros()),
+              count((double) host.passthroughFiles())));
     }
   }
 
-  private void files(List<Map<?, ?>> files) {
+  private void files(List<ActivityReply.FileUse> files) {
     plain("");
     title(String.format(FILES, "HOST", "READ/s", "B/s", "WRIT/s", "B/s", "BUSIEST FILES"));
-    for (Map<?, ?> file : files) {
-      Object path = file.get("path");
+    for (ActivityReply.FileUse file : files) {
+      String path = file.path();
       plain(
           String.format(
               FILES,
-              printable(file.get("host")),
-              count(number(file, "reads")),
-              bytes(number(file, "readBytes")),
-              count(number(file, "writes")),
-              bytes(number(file, "writtenBytes")),
-              path == null ? "inode " + file.get("inode") : printable(path)));
+              printable(file.host()),
+              count(file.reads()),
+              bytes(file.readBytes()),
+              count(file.writes()),
+              bytes(file.writtenBytes()),
+              path == null ? "inode " + file.inode() : printable(path)));
     }
   }
 
@@ -203,48 +205,24 @@ final class TopTable {
     return value < 100_000 ? Long.toString(Math.round(value)) : Math.round(value / 1_000) + "k";
   }
 
-  private static String bytes(double value) {
-    return value < 1 ? "0" : Sizes.format((long) value).replaceAll(" |i?B", "");
+  private static String bytes(long value) {
+    return value < 1 ? "0" : Sizes.format(value).replaceAll(" |i?B", "");
   }
 
-  private static String time(double micros) {
+  private static String time(long micros) {
     if (micros <= 0) {
       return "-";
     }
     if (micros < 1_000) {
-      return Math.round(micros) + "us";
+      return micros + "us";
     }
-    double millis = micros / 1_000;
+    double millis = micros / 1_000.0;
     return millis < 1_000
         ? String.format(Locale.ROOT, millis < 10 ? "%.1fms" : "%.0fms", millis)
         : String.format(Locale.ROOT, "%.1fs", millis / 1_000);
   }
 
-  private static double rate(Map<?, ?> host, String kind) {
-    return number(StatusText.map(host, kind), "rate");
-  }
-
-  private static double mean(Map<?, ?> host, String kind) {
-    return number(StatusText.map(host, kind), "meanMicros");
-  }
-
-  private static long sum(List<Map<?, ?>> hosts, String key) {
-    return (long) hosts.stream().mapToDouble(host -> number(host, key)).sum();
-  }
-
-  private static double number(Map<?, ?> from, String key) {
-    return from.get(key) instanceof Number number ? number.doubleValue() : 0;
-  }
-
-  private static List<Map<?, ?>> maps(Map<?, ?> from, String key) {
-    List<Map<?, ?>> maps = new ArrayList<>();
-    if (from.get(key) instanceof List<?> list) {
-      for (Object element : list) {
-        if (element instanceof Map<?, ?> map) {
-          maps.add(map);
-        }
-      }
-    }
-    return maps;
+  private static long sum(List<Host> hosts, ToLongFunction<Host> number) {
+    return hosts.stream().mapToLong(number).sum();
   }
 }

@@ -17,7 +17,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -131,8 +130,7 @@ final class UmountCommand implements Callable<Integer> {
       throw new CommandException(
           directory + " has no running node, so its files cannot move: mount it again first");
     }
-    Map<String, ?> status = node.get().control().askForJson(ControlCommand.STATUS);
-    String name = String.valueOf(StatusText.map(status, "node").get("name"));
+    String name = node.get().control().ask(ControlCommand.STATUS).node().name();
     CommandLine command = Objects.requireNonNull(spec).commandLine();
     new HostDrain(MountedPath.ofDirectory(node.get().mountPoint()).tree(), name)
         .run(command.getOut(), command.getErr());

@@ -2,13 +2,13 @@ package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.daemon.state.RunningMounts;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Tells the user what other hosts lose when a node ends. The warnings come before the unmount,
@@ -24,20 +24,17 @@ final class UnmountWarnings {
    * @return lines for display; none if there is no other host, or if the node does not answer
    */
   static List<String> of(RunningMounts.Entry node, boolean discard) {
-    Map<String, @Nullable Object> status;
+    NodeStatus status;
     try {
-      status = node.control().askForJson(ControlCommand.STATUS.within(PATIENCE));
+      status = node.control().ask(ControlCommand.STATUS.within(PATIENCE));
     } catch (CommandException e) {
       return List.of(); // it is unmounted without warnings
     }
-    Object self = StatusText.map(status, "node").get("id");
     List<String> others =
-        status.get("nodes") instanceof List<?> nodes
-            ? nodes.stream()
-                .filter(other -> other instanceof Map<?, ?> one && isOther(one, self))
-                .map(other -> String.valueOf(((Map<?, ?>) other).get("name")))
-                .toList()
-            : List.of();
+        status.nodes().stream()
+            .filter(other -> other.alive() && other.id() != status.node().id())
+            .map(HostMessages.Host::name)
+            .toList();
     if (others.isEmpty()) {
       return List.of();
     }
@@ -66,16 +63,10 @@ final class UnmountWarnings {
     return lines;
   }
 
-  private static long onlyHere(Map<?, ?> status) {
-    Map<?, ?> copies = StatusText.map(status, "copies");
-    return copies.get("onlyHere") instanceof Long files
-        ? files
-        : StatusText.number(StatusText.map(status, "regions"), "own") // a node of version 0.2
-            - StatusText.number(copies, "copiedFiles");
-  }
-
-  private static boolean isOther(Map<?, ?> node, @Nullable Object self) {
-    return Boolean.TRUE.equals(node.get("alive"))
-        && !String.valueOf(node.get("id")).equals(String.valueOf(self));
+  private static long onlyHere(NodeStatus status) {
+    NodeStatus.Copies copies = status.copies();
+    return copies != null && copies.onlyHere() != null
+        ? copies.onlyHere()
+        : status.regions().own() - (copies == null ? 0 : copies.copiedFiles()); // version 0.2
   }
 }

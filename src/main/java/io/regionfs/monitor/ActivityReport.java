@@ -1,7 +1,9 @@
 package io.regionfs.monitor;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.client.Addresses;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.NodeId;
@@ -18,9 +20,8 @@ import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +36,7 @@ public final class ActivityReport implements AutoCloseable {
   private final ClusterActivity cluster;
   private final KnownPeers peers;
   private final Troubles troubles;
-  private final RenewedValue<Map<String, @Nullable Object>> metadata;
+  private final RenewedValue<NodeStatus.Service> metadata;
 
   /**
    * @param cluster closed with this object
@@ -48,20 +49,14 @@ public final class ActivityReport implements AutoCloseable {
     this.troubles = new Troubles(service);
     this.metadata =
         new RenewedValue<>(
-            () -> describe(metadata),
+            () -> metadata.ask(null, null).service(),
             FRESH,
             System::nanoTime,
             task -> DaemonThreads.start(task, "metadata-report"));
   }
 
-  private static Map<String, @Nullable Object> describe(MetadataReport metadata) {
-    Map<String, @Nullable Object> service = new LinkedHashMap<>();
-    metadata.addTo(service, new LinkedHashMap<>(), new LinkedHashMap<>());
-    return service;
-  }
-
   /** Asks all living nodes. */
-  public Map<String, @Nullable Object> now(HostMessages.ActivityRequest request) {
+  public ActivityReply now(HostMessages.ActivityRequest request) {
     int files = number(request.files(), 20);
     List<ClusterActivity.Host> hosts =
         ask(
@@ -69,14 +64,15 @@ public final class ActivityReport implements AutoCloseable {
                 .setSeconds(number(request.seconds(), 1))
                 .setMostFiles(files)
                 .build());
-    Map<String, @Nullable Object> service = metadata.get();
-    Map<String, @Nullable Object> report = new LinkedHashMap<>();
-    report.put("time", System.currentTimeMillis());
-    report.put("hosts", hosts.stream().map(ActivityReport::host).toList());
-    report.put("files", busiest(hosts, files));
-    report.put("metadata", service);
-    health(hosts, service, List.of()).addTo(report);
-    return report;
+    NodeStatus.Service service = metadata.get();
+    ClusterHealth health = health(hosts, service, List.of());
+    return new ActivityReply(
+        System.currentTimeMillis(),
+        hosts.stream().map(ActivityReport::host).toList(),
+        busiest(hosts, files),
+        service,
+        health.hurtFiles(),
+        health.troubles());
   }
 
   /** Asks the metadata service and all living nodes what is wrong. */
@@ -88,24 +84,18 @@ public final class ActivityReport implements AutoCloseable {
    * @param service the report on the metadata service
    * @param counted the hosts for which {@link HurtFiles#onlyAt} is needed
    */
-  public ClusterHealth health(Map<String, @Nullable Object> service, List<NodeId> counted) {
-    List<ClusterNode> nodes = isReachable(service) ? peers.freshNodes() : peers.lastNodes();
+  public ClusterHealth health(NodeStatus.Service service, List<NodeId> counted) {
+    List<ClusterNode> nodes = service.reachable() ? peers.freshNodes() : peers.lastNodes();
     return health(cluster.ask(nodes, ActivityQuery.getDefaultInstance()), service, counted);
   }
 
   private ClusterHealth health(
-      List<ClusterActivity.Host> hosts,
-      Map<String, @Nullable Object> service,
-      List<NodeId> counted) {
+      List<ClusterActivity.Host> hosts, NodeStatus.Service service, List<NodeId> counted) {
     List<NodeId> asked = new ArrayList<>(counted);
     asked.addAll(HurtFiles.suspects(hosts));
-    FileGroups groups = isReachable(service) ? peers.fileCounts(asked) : null;
+    FileGroups groups = service.reachable() ? peers.fileCounts(asked) : null;
     HurtFiles files = groups == null ? null : new HurtFiles(hosts, groups);
     return new ClusterHealth(troubles.of(hosts, files, service), files);
-  }
-
-  private static boolean isReachable(Map<String, @Nullable Object> service) {
-    return Boolean.TRUE.equals(service.get("reachable"));
   }
 
   /** Asks all living nodes for the reads and writes of their programs in the last second. */
@@ -141,58 +131,44 @@ public final class ActivityReport implements AutoCloseable {
     return value == null ? without : (int) Math.max(0, Math.min(Integer.MAX_VALUE, value));
   }
 
-  private static Map<String, @Nullable Object> host(ClusterActivity.Host host) {
+  private static ActivityReply.Host host(ClusterActivity.Host host) {
     ClusterNode node = host.node();
-    Activity activity = host.activity();
-    Map<String, @Nullable Object> report = new LinkedHashMap<>();
-    report.put("id", (long) node.id().value());
-    report.put("name", node.name());
-    report.put("address", Addresses.text(node.rpc()));
-    report.put("state", !node.alive() ? "down" : activity == null ? "silent" : "up");
-    if (activity == null) {
-      return report;
-    }
-    report.put("lentBytes", activity.getLentBytes());
-    report.put("usedBytes", activity.getUsedBytes());
-    report.put("pinnedBytes", activity.getPinnedBytes());
-    report.put("files", activity.getFiles());
-    report.put("passthroughFiles", (long) activity.getPassthroughFiles());
-    report.put("pageCacheHits", activity.getPageCacheHits());
-    report.put("pageCacheMisses", activity.getPageCacheMisses());
-    report.put("pageCacheRecalls", activity.getPageCacheRecalls());
-    report.putAll(sample(activity.getNow()));
-    report.put("largest", activity.getLargestList().stream().map(ActivityReport::memory).toList());
-    return report;
+    Activity activity = Objects.requireNonNullElse(host.activity(), Activity.getDefaultInstance());
+    ActivitySample now = activity.getNow();
+    return new ActivityReply.Host(
+        node.id().value(),
+        node.name(),
+        Addresses.text(node.rpc()),
+        !node.alive() ? "down" : host.activity() == null ? "silent" : "up",
+        activity.getLentBytes(),
+        activity.getUsedBytes(),
+        activity.getPinnedBytes(),
+        activity.getFiles(),
+        activity.getPassthroughFiles(),
+        activity.getPageCacheHits(),
+        activity.getPageCacheMisses(),
+        activity.getPageCacheRecalls(),
+        requests(now.getReads()),
+        requests(now.getWrites()),
+        requests(now.getOthers()),
+        (long) now.getReadBytes(),
+        (long) now.getWrittenBytes(),
+        activity.getLargestList().stream().map(ActivityReport::memory).toList());
   }
 
-  private static Map<String, @Nullable Object> sample(ActivitySample sample) {
-    Map<String, @Nullable Object> report = new LinkedHashMap<>();
-    report.put("reads", requests(sample.getReads()));
-    report.put("writes", requests(sample.getWrites()));
-    report.put("others", requests(sample.getOthers()));
-    report.put("readBytes", (long) sample.getReadBytes());
-    report.put("writtenBytes", (long) sample.getWrittenBytes());
-    return report;
-  }
-
-  private static Map<String, @Nullable Object> requests(Requests requests) {
-    Map<String, @Nullable Object> report = new LinkedHashMap<>();
-    report.put("rate", tenths(requests.getRate()));
-    report.put("meanMicros", (long) requests.getMeanMicros());
-    report.put("mostMicros", (long) requests.getMostMicros());
-    return report;
+  private static ActivityReply.Requests requests(Requests requests) {
+    return new ActivityReply.Requests(
+        tenths(requests.getRate()),
+        (long) requests.getMeanMicros(),
+        (long) requests.getMostMicros());
   }
 
   private static double tenths(double rate) {
     return Math.round(rate * 10) / 10.0;
   }
 
-  private static Map<String, @Nullable Object> memory(FileMemory file) {
-    Map<String, @Nullable Object> report = new LinkedHashMap<>();
-    report.put("inode", file.getInode());
-    report.put("path", path(file.getPath()));
-    report.put("bytes", file.getBytes());
-    return report;
+  private static ActivityReply.FileMemory memory(FileMemory file) {
+    return new ActivityReply.FileMemory(file.getInode(), path(file.getPath()), file.getBytes());
   }
 
   /** Null if it is not known. Linux gives names no encoding; what is not UTF-8 is replaced. */
@@ -200,8 +176,7 @@ public final class ActivityReport implements AutoCloseable {
     return path.isEmpty() ? null : path.toStringUtf8();
   }
 
-  private static List<Map<String, @Nullable Object>> busiest(
-      List<ClusterActivity.Host> hosts, int most) {
+  private static List<ActivityReply.FileUse> busiest(List<ClusterActivity.Host> hosts, int most) {
     record Used(String host, FileUse file) {
       double weight() {
         return (file.getReads() + file.getWrites()) * 4096
@@ -219,16 +194,15 @@ public final class ActivityReport implements AutoCloseable {
     return all.stream().limit(most).map(used -> use(used.host, used.file)).toList();
   }
 
-  private static Map<String, @Nullable Object> use(String host, FileUse file) {
-    Map<String, @Nullable Object> report = new LinkedHashMap<>();
-    report.put("host", host);
-    report.put("inode", file.getInode());
-    report.put("path", path(file.getPath()));
-    report.put("reads", tenths(file.getReads()));
-    report.put("writes", tenths(file.getWrites()));
-    report.put("readBytes", (long) file.getReadBytes());
-    report.put("writtenBytes", (long) file.getWrittenBytes());
-    return report;
+  private static ActivityReply.FileUse use(String host, FileUse file) {
+    return new ActivityReply.FileUse(
+        host,
+        file.getInode(),
+        path(file.getPath()),
+        tenths(file.getReads()),
+        tenths(file.getWrites()),
+        (long) file.getReadBytes(),
+        (long) file.getWrittenBytes());
   }
 
   @Override

@@ -1,15 +1,13 @@
 package io.regionfs.monitor;
 
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
 import io.regionfs.verbs.device.MemoryLock;
 import java.io.IOException;
-import java.util.LinkedHashMap;
 import java.util.Locale;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Describes a node's device for the status: what it is, how much of its limits is used, and what is
@@ -25,31 +23,30 @@ public record FabricReport(
     FabricListener listener,
     LentMemoryOptions lent,
     String hugePages) {
-  public Map<String, @Nullable Object> now() {
+  public NodeStatus.Device now() {
     DeviceLimits limits = fabric.limits();
-    Map<String, @Nullable Object> answer = new LinkedHashMap<>();
-    answer.put("description", fabric.description());
-    answer.put("encrypted", encrypted);
-    answer.put("trouble", fabric.trouble());
-    answer.put("device", limits.device());
-    answer.put("port", (long) limits.port());
-    answer.put("transport", limits.transport());
-    answer.put("atomics", limits.atomics().name().toLowerCase(Locale.ROOT));
-    answer.put("onDemandPaging", limits.onDemandPaging());
-    answer.put("mtu", (long) limits.mtu());
-    answer.put("inlineBytes", (long) limits.inlineBytes());
-    answer.put("queueDepth", (long) limits.workRequests());
-    answer.put("completionQueueDepth", (long) limits.completions());
-    answer.put("readsAndAtomics", (long) limits.readsAndAtomics());
-    answer.put("registrations", fabric.registrations());
-    answer.put("registrationsLimit", limits.registrations());
-    answer.put("registeredBytes", fabric.registeredBytes());
-    answer.put("pinnedLimitBytes", lent.pinBudgetBytes());
-    answer.put("exposuresLimit", (long) lent.maxExposures());
-    answer.put("memoryLock", memoryLock());
-    answer.put("hugePages", hugePages);
-    answer.put("connectionsFromOthers", listener.connectionsFromOthers());
-    return answer;
+    return new NodeStatus.Device(
+        fabric.description(),
+        encrypted,
+        fabric.trouble(),
+        limits.device(),
+        limits.port(),
+        limits.transport(),
+        limits.atomics().name().toLowerCase(Locale.ROOT),
+        limits.onDemandPaging(),
+        limits.mtu(),
+        limits.inlineBytes(),
+        limits.workRequests(),
+        limits.completions(),
+        limits.readsAndAtomics(),
+        fabric.registrations(),
+        limits.registrations(),
+        fabric.registeredBytes(),
+        lent.pinBudgetBytes(),
+        lent.maxExposures(),
+        memoryLock(),
+        hugePages,
+        listener.connectionsFromOthers());
   }
 
   private static String memoryLock() {

@@ -1,6 +1,7 @@
 package io.regionfs.monitor;
 
 import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.client.Addresses;
 import io.regionfs.meta.Metadata;
@@ -9,9 +10,7 @@ import io.regionfs.proto.AdministrationReply;
 import io.regionfs.rpc.RpcTransport;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,60 +34,81 @@ public final class MetadataReport {
   }
 
   /**
-   * Adds what the service answers.
+   * What the service answers.
    *
-   * @param metadata the part of {@code status} about the service
-   * @param capacity the part about memory
+   * @param space null if it does not answer; there are no nodes then
    */
-  public void addTo(
-      Map<String, @Nullable Object> metadata,
-      Map<String, @Nullable Object> status,
-      Map<String, @Nullable Object> capacity) {
+  public record Answer(
+      NodeStatus.Service service, List<HostMessages.Host> nodes, Metadata.@Nullable Space space) {}
+
+  /** The parameters are those of {@link NodeStatus.Service}. */
+  public Answer ask(@Nullable String clusterId, @Nullable Boolean embedded) {
     try {
-      Metadata.ServiceReport service = impatient.service();
+      Metadata.ServiceReport counts = impatient.service();
       Metadata.Space space = impatient.space();
-      status.put("nodes", impatient.nodes().stream().map(HostMessages.Host::of).toList());
-      capacity.put("clusterBytes", space.capacityBytes());
-      capacity.put("clusterUsedBytes", space.usedBytes());
-      metadata.put("reachable", true);
-      metadata.put("leader", service.leader());
-      metadata.put("inodes", service.inodes());
-      metadata.put("commands", service.commands());
-      metadata.put("queries", service.queries());
-      metadata.put("locks", service.locks());
-      metadata.put("uptimeSeconds", service.uptimeSeconds());
+      List<HostMessages.Host> nodes =
+          impatient.nodes().stream().map(HostMessages.Host::of).toList();
+      ReplicaStates all = replicas();
+      return new Answer(
+          new NodeStatus.Service(
+              clusterId,
+              embedded,
+              true,
+              counts.leader(),
+              counts.inodes(),
+              counts.commands(),
+              counts.queries(),
+              counts.locks(),
+              counts.uptimeSeconds(),
+              null,
+              all.term,
+              all.list,
+              all.trouble),
+          nodes,
+          space);
     } catch (FsException e) {
-      status.put("nodes", List.of());
-      metadata.put("reachable", false);
-      metadata.put("error", e.getMessage());
+      ReplicaStates all = replicas();
+      return new Answer(
+          new NodeStatus.Service(
+              clusterId,
+              embedded,
+              false,
+              null,
+              null,
+              null,
+              null,
+              null,
+              null,
+              e.getMessage(),
+              all.term,
+              all.list,
+              all.trouble),
+          List.of(),
+          null);
     }
-    addReplicas(metadata);
   }
 
-  private void addReplicas(Map<String, @Nullable Object> metadata) {
+  private record ReplicaStates(long term, List<NodeStatus.Replica> list, String trouble) {}
+
+  private ReplicaStates replicas() {
     List<ReplicaCalls.Answer> answers;
     try (ReplicaCalls replicas = new ReplicaCalls(transport, addresses)) {
       answers = replicas.status();
     }
-    List<Map<String, @Nullable Object>> list = new ArrayList<>();
+    List<NodeStatus.Replica> list = new ArrayList<>();
     List<String> trouble = new ArrayList<>();
     long term = 0;
     for (ReplicaCalls.Answer answer : answers) {
       AdministrationReply reply = answer.reply();
-      Map<String, @Nullable Object> one = new LinkedHashMap<>();
-      one.put("id", (long) answer.id());
-      one.put("address", Addresses.text(answer.address()));
-      one.put("reachable", reply != null);
-      one.put("leads", answer.leads());
-      list.add(one);
+      list.add(
+          new NodeStatus.Replica(
+              answer.id(), Addresses.text(answer.address()), reply != null, answer.leads()));
       String wrong = reply == null ? "does not answer" : reply.getTrouble();
       if (!wrong.isEmpty()) {
         trouble.add("replica " + answer.id() + " " + wrong);
       }
       term = Math.max(term, reply == null ? 0 : reply.getTerm());
     }
-    metadata.put("term", term);
-    metadata.put("replicas", list);
-    metadata.put("trouble", String.join("; ", trouble));
+    return new ReplicaStates(term, list, String.join("; ", trouble));
   }
 }

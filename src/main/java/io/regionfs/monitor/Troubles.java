@@ -1,5 +1,7 @@
 package io.regionfs.monitor;
 
+import io.regionfs.admin.NodeStatus;
+import io.regionfs.admin.NodeStatus.Trouble;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.FileHealth;
 import io.regionfs.model.Sizes;
@@ -7,9 +9,7 @@ import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.proto.Activity;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,40 +23,25 @@ public record Troubles(String service) {
   private static final double NEARLY_FULL = 0.95;
 
   /**
-   * @param host its name; empty: the cluster
-   */
-  public record Trouble(String host, String text, String cure) {
-    Map<String, Object> json() {
-      Map<String, Object> trouble = new LinkedHashMap<>();
-      trouble.put("host", host);
-      trouble.put("text", text);
-      trouble.put("cure", cure);
-      return trouble;
-    }
-  }
-
-  /**
    * @param files null if the metadata service has not counted them
    * @param metadata the report on the metadata service
    */
   public List<Trouble> of(
-      List<ClusterActivity.Host> hosts,
-      @Nullable HurtFiles files,
-      Map<String, @Nullable Object> metadata) {
+      List<ClusterActivity.Host> hosts, @Nullable HurtFiles files, NodeStatus.Service metadata) {
     List<Trouble> found = new ArrayList<>();
     String metaStatus =
         "'regionfs meta status DIR' (without a mount: --meta "
             + service
             + ", and any --secret-file)";
-    if (!Boolean.TRUE.equals(metadata.get("reachable"))) {
+    if (!metadata.reachable()) {
       found.add(
           new Trouble(
               "",
               "the metadata service does not answer: names cannot be looked up or changed, and"
                   + " files with copies wait",
               "start its replicas again; " + metaStatus + " lists them"));
-    } else if (metadata.get("trouble") instanceof String text && !text.isEmpty()) {
-      found.add(new Trouble("", "metadata service: " + text, "see " + metaStatus));
+    } else if (metadata.trouble() != null && !metadata.trouble().isEmpty()) {
+      found.add(new Trouble("", "metadata service: " + metadata.trouble(), "see " + metaStatus));
     } else if (files == null) {
       found.add(
           new Trouble(

@@ -96,6 +96,24 @@ class ControlCommandTest {
   }
 
   @Test
+  void aHostThatIsNotUpHasNoNumbers() {
+    assertThat(
+            same(ActivityReply.Host.class, "{'id':1,'name':'a','address':'x','state':'down'}")
+                .reads()
+                .rate())
+        .isZero();
+  }
+
+  @Test
+  void aServiceThatDoesNotAnswerHasAnErrorInsteadOfNumbers() {
+    same(
+        NodeStatus.Service.class,
+        "{'reachable':false,'error':'e','term':0,'replicas':"
+            + "[{'id':1,'address':'x','reachable':false,'leads':false}],'trouble':'t'}");
+    same(NodeStatus.Capacity.class, "{'ownBytes':2,'ownUsedBytes':1}");
+  }
+
+  @Test
   void otherVersionsMayHaveFewerOrMoreFields() {
     assertThat(
             read(MoveMessages.Moves.class, "{'files':[[5,6,'b'],[5,6,'b',0,0,'new']],'new':1}")

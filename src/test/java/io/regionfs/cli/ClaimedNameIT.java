@@ -17,7 +17,7 @@ class ClaimedNameIT {
       Path host = mounts.newMountPoint("host");
       mounts.mount(host).succeeded();
       Files.writeString(host.resolve("file"), "text");
-      Object service = StatusText.map(mounts.status(host), "node").get("rpcAddress");
+      Object service = JsonFields.map(mounts.status(host), "node").get("rpcAddress");
       Path other = mounts.newMountPoint("other");
       List<Object> command = new ArrayList<>(List.of("mount", other, "--name=host"));
       command.addAll(List.of("--state-dir", mounts.stateOf(other), "--memory=256M"));

@@ -70,10 +70,10 @@ class CliIT {
         Json.parseObject(mounts.shell.regionfs("status", "--json", mnt).succeeded().out().strip());
     assertThat(status.keySet().stream().map(Object::toString))
         .contains("node", "nodes", "capacity", "fabric", "metadata", "homeCalls");
-    assertThat(StatusText.map(status, "fabric").get("description"))
+    assertThat(JsonFields.map(status, "fabric").get("description"))
         .asString()
         .startsWith(FabricUnderTest.name());
-    assertThat(StatusText.map(status, "capacity").get("ownBytes")).isEqualTo(256L << 20);
+    assertThat(JsonFields.map(status, "capacity").get("ownBytes")).isEqualTo(256L << 20);
     assertThat(mounts.shell.regionfs("status").succeeded().out()).contains("fabric", "lent here");
     Map<?, ?> top =
         Json.parseObject(
@@ -84,7 +84,7 @@ class CliIT {
         Json.parseObject(
             mounts.shell.regionfs("region", "--json", mnt.resolve("file")).succeeded().out());
     assertThat(region.get("size")).isEqualTo(12345L);
-    assertThat(StatusText.map(region, "home").get("name")).isEqualTo("a");
+    assertThat(JsonFields.map(region, "home").get("name")).isEqualTo("a");
     Shell.Result wrong = mounts.shell.regionfs("region", mnt);
     assertThat(wrong.exit()).isEqualTo(1);
     assertThat(wrong.err().lines()).hasSize(1);
@@ -290,7 +290,7 @@ class CliIT {
     assertThat(refused.exit()).isEqualTo(1);
     assertThat(refused.err()).contains("has no huge pages").hasLineCount(1);
     mounts.mount(mnt, "--huge-pages=never").succeeded();
-    assertThat(StatusText.map(mounts.status(mnt), "fabric").get("hugePages")).isEqualTo("never");
+    assertThat(JsonFields.map(mounts.status(mnt), "fabric").get("hugePages")).isEqualTo("never");
     mounts.end(mnt);
   }
 
@@ -305,7 +305,7 @@ class CliIT {
     mounts.mount(two, listen, mounts.metadataOf(one)).succeeded();
     Files.writeString(one.resolve("x"), "over IPv6");
     assertThat(two.resolve("x")).hasContent("over IPv6");
-    assertThat(String.valueOf(StatusText.map(mounts.status(two), "node").get("dataAddress")))
+    assertThat(String.valueOf(JsonFields.map(mounts.status(two), "node").get("dataAddress")))
         .startsWith("[" + address + "]:");
     mounts.end(two);
     mounts.end(one);
@@ -322,7 +322,7 @@ class CliIT {
     FabricUnderTest.assumePortsOfTheProcess();
     Path mnt = mounts.newMountPoint("a");
     mounts.mount(mnt).succeeded();
-    Map<?, ?> node = StatusText.map(mounts.status(mnt), "node");
+    Map<?, ?> node = JsonFields.map(mounts.status(mnt), "node");
     long seed = System.nanoTime();
     System.out.println("seed " + seed);
     Random random = new Random(seed);

@@ -38,7 +38,7 @@ class ClusterClientIT {
       Path mnt = mounts.newMountPoint("host");
       mounts.mount(mnt).succeeded();
       Files.writeString(mnt.resolve("file"), "one");
-      Object service = StatusText.map(mounts.status(mnt), "node").get("rpcAddress");
+      Object service = JsonFields.map(mounts.status(mnt), "node").get("rpcAddress");
       try (ClusterClient client =
           ClusterClient.join(ClientOptions.of(List.of(Addresses.service("" + service))))) {
         FileSystem files = client.files();

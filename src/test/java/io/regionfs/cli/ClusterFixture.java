@@ -136,7 +136,7 @@ final class ClusterFixture implements AutoCloseable {
 
   /** A counter in a part of a host's status. */
   long counter(int host, String part, String name) {
-    Object value = StatusText.map(status(host), part).get(name);
+    Object value = JsonFields.map(status(host), part).get(name);
     return value instanceof Long number ? number : 0;
   }
 

@@ -21,7 +21,7 @@ class EncryptionIT {
       Files.writeString(cluster.mnt(2).resolve("file"), "two");
       assertThat(cluster.mnt(1).resolve("file")).hasContent("two");
       boolean software = FabricUnderTest.clusterOptions().isEmpty();
-      assertThat(StatusText.map(cluster.status(1), "fabric").get("encrypted")).isEqualTo(software);
+      assertThat(JsonFields.map(cluster.status(1), "fabric").get("encrypted")).isEqualTo(software);
 
       Shell.Result encrypted = status(cluster, "env");
       encrypted.succeeded();

@@ -77,7 +77,7 @@ class FullDiskIT {
     assertThat(mnt.resolve("before")).isEmptyDirectory();
     Files.delete(mnt.resolve("before"));
     assertThat(mounts.shell.regionfs("status", mnt).succeeded().out()).contains("TROUBLE");
-    Object trouble = StatusText.map(mounts.status(mnt), "metadata").get("trouble");
+    Object trouble = JsonFields.map(mounts.status(mnt), "metadata").get("trouble");
     assertThat(trouble).asString().contains("replica 1").isNotEqualTo("");
     Files.delete(filler);
     Shell.await("it goes on by itself", () -> tryToMake(mnt.resolve("after")));

@@ -46,7 +46,7 @@ class HurtFilesIT {
       }
 
       Files.delete(here.resolve("single"));
-      Shell.await("all is well", () -> StatusText.list(cluster.status(1), "trouble").isEmpty());
+      Shell.await("all is well", () -> JsonFields.list(cluster.status(1), "trouble").isEmpty());
     }
   }
 }

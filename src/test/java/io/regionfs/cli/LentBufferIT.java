@@ -33,7 +33,7 @@ class LentBufferIT {
     try (MountFixture mounts = new MountFixture()) {
       Path mnt = mounts.newMountPoint("host");
       mounts.mount(mnt).succeeded();
-      Object service = StatusText.map(mounts.status(mnt), "node").get("rpcAddress");
+      Object service = JsonFields.map(mounts.status(mnt), "node").get("rpcAddress");
       URI cluster = URI.create("regionfs://" + service);
       ByteBuffer memory = ByteBuffer.allocateDirect(SIZE).order(ByteOrder.LITTLE_ENDIAN);
       for (int i = 0; i < SIZE; i += 8) {

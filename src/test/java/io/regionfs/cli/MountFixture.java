@@ -72,7 +72,7 @@ final class MountFixture implements AutoCloseable {
 
   /** The option of a node that joins this one. */
   String metadataOf(Path first) {
-    return "--meta=" + StatusText.map(status(first), "node").get("rpcAddress");
+    return "--meta=" + JsonFields.map(status(first), "node").get("rpcAddress");
   }
 
   /** As 'regionfs status' has it, without starting one. */

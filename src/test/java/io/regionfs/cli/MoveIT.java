@@ -66,7 +66,7 @@ class MoveIT extends SharedCluster {
   }
 
   private String name(int host) {
-    return String.valueOf(StatusText.map(cluster.status(host), "node").get("name"));
+    return String.valueOf(JsonFields.map(cluster.status(host), "node").get("name"));
   }
 
   @Test
@@ -133,9 +133,9 @@ class MoveIT extends SharedCluster {
     }
     Shell.Result drained = cluster.exec(1, Shell.REGIONFS, "drain", name(2), cluster.mnt(1));
     assertThat(drained.succeeded().out()).contains("have left " + name(2));
-    assertThat(StatusText.map(cluster.status(2), "regions").get("own")).isEqualTo(0L);
+    assertThat(JsonFields.map(cluster.status(2), "regions").get("own")).isEqualTo(0L);
     Files.writeString(directory.resolve("new"), "new");
-    assertThat(StatusText.map(cluster.status(2), "regions").get("own")).isEqualTo(0L);
+    assertThat(JsonFields.map(cluster.status(2), "regions").get("own")).isEqualTo(0L);
     for (int i = 0; i < 300; i++) {
       assertThat(directory.resolve("file" + i)).hasContent("content " + i);
     }
@@ -159,7 +159,7 @@ class MoveIT extends SharedCluster {
   }
 
   private long used(int host) {
-    for (Object node : StatusText.list(cluster.status(1), "nodes")) {
+    for (Object node : JsonFields.list(cluster.status(1), "nodes")) {
       if (node instanceof Map<?, ?> one && name(host).equals(one.get("name"))) {
         return one.get("usedBytes") instanceof Long bytes ? bytes : 0;
       }

@@ -37,7 +37,7 @@ class OpenFilesLifeIT {
     try (ClusterFixture cluster = new ClusterFixture(2)) {
       // Else what a program has open dies with its node.
       boolean mayKill =
-          String.valueOf(StatusText.map(cluster.status(1), "node").get("filesAtHome"))
+          String.valueOf(JsonFields.map(cluster.status(1), "node").get("filesAtHome"))
               .contains("passthrough");
       Path home = cluster.mnt(1).resolve("file");
       Files.write(home, model);

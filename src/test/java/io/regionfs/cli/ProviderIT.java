@@ -55,7 +55,7 @@ class ProviderIT
     mounts = new MountFixture();
     mount = mounts.newMountPoint("host");
     mounts.mount(mount).succeeded();
-    Object service = StatusText.map(mounts.status(mount), "node").get("rpcAddress");
+    Object service = JsonFields.map(mounts.status(mount), "node").get("rpcAddress");
     cluster = FileSystems.newFileSystem(URI.create("regionfs://" + service), Map.of());
   }
 

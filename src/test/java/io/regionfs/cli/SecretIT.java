@@ -22,8 +22,8 @@ class SecretIT {
     try (ClusterFixture cluster = ClusterFixture.withSecret(2, 3)) {
       Files.writeString(cluster.mnt(1).resolve("file"), "one");
       assertThat(cluster.mnt(2).resolve("file")).hasContent("one");
-      assertThat(StatusText.map(cluster.status(1), "node").get("secret")).isEqualTo(true);
-      assertThat(StatusText.map(cluster.status(1), "node").get("openToAll")).isEqualTo(false);
+      assertThat(JsonFields.map(cluster.status(1), "node").get("secret")).isEqualTo(true);
+      assertThat(JsonFields.map(cluster.status(1), "node").get("openToAll")).isEqualTo(false);
 
       Path other = directory.resolve("other");
       cluster.shell.regionfs("secret", "new", other).succeeded();

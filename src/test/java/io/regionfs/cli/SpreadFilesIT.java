@@ -41,7 +41,7 @@ class SpreadFilesIT {
     two = mounts.newMountPoint("two");
     mounts.mount(one).succeeded();
     mounts.join(two, one);
-    Object service = StatusText.map(mounts.status(one), "node").get("rpcAddress");
+    Object service = JsonFields.map(mounts.status(one), "node").get("rpcAddress");
     cluster = FileSystems.newFileSystem(URI.create("regionfs://" + service), Map.of());
   }
 

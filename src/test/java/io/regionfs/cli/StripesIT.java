@@ -28,7 +28,7 @@ class StripesIT extends SharedCluster {
   }
 
   private long used(int host) {
-    return StatusText.map(cluster.status(host), "capacity").get("ownUsedBytes")
+    return JsonFields.map(cluster.status(host), "capacity").get("ownUsedBytes")
             instanceof Long bytes
         ? bytes
         : -1;
@@ -104,7 +104,7 @@ class StripesIT extends SharedCluster {
     Path file = directory("drained", "2").resolve("file");
     cluster.exec(1, "sh", "-c", "seq 1000000 > " + file).succeeded();
     String sum = sumAt(1, "drained/file");
-    String home = String.valueOf(StatusText.map(cluster.status(1), "node").get("name"));
+    String home = String.valueOf(JsonFields.map(cluster.status(1), "node").get("name"));
     cluster.exec(3, Shell.REGIONFS, "drain", home, cluster.mnt(3)).succeeded();
     assertThat(used(1)).isZero();
     assertThat(sumAt(2, "drained/file")).isEqualTo(sum);

@@ -3,15 +3,16 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.Json;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class TopTableTest {
-  private static final Map<?, ?> REPORT =
-      Json.parseObject(
-          """
+  private static final ActivityReply REPORT =
+      Json.convert(
+          Json.parseObject(
+              """
           {"time": 0, "metadata": {"reachable": true, "leader": "10.0.0.1:7470", "inodes": 12},
            "hosts": [
             {"name": "a", "state": "up", "usedBytes": 1048576, "lentBytes": 4194304,
@@ -23,7 +24,8 @@ class TopTableTest {
            "files": [{"host": "a", "inode": 5, "path": "/x\\u001b[31m\\ny\\u202e<b>", "reads": 1.0},
                      {"host": "a", "inode": 6, "path": null}],
            "trouble": [{"host": "c", "text": "is down", "cure": "mount there"}]}
-          """);
+          """),
+          ActivityReply.class);
 
   private static List<String> texts(TopTable.Order order, boolean reverse, int skip) {
     return TopTable.of(REPORT, order, reverse, skip).stream().map(TopTable.Line::text).toList();

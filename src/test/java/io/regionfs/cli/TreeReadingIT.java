@@ -32,11 +32,11 @@ class TreeReadingIT extends SharedCluster {
 
   private Counts counts() {
     Map<?, ?> status = cluster.status(1);
-    Map<?, ?> service = StatusText.map(status, "metadata");
+    Map<?, ?> service = JsonFields.map(status, "metadata");
     return new Counts(
         number(service, "queries"),
         number(service, "commands"),
-        number(StatusText.map(status, "homeCalls"), "total"));
+        number(JsonFields.map(status, "homeCalls"), "total"));
   }
 
   private static long number(Map<?, ?> part, String name) {

@@ -2,6 +2,8 @@ package io.regionfs.monitor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.admin.Json;
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.FileLayouts;
 import io.regionfs.model.FileHealth;
@@ -22,7 +24,13 @@ import org.junit.jupiter.api.Test;
 class TroublesTest {
   private static final Activity WELL =
       Activity.newBuilder().setLentBytes(100).setUsedBytes(10).setFiles(3).build();
-  private static final Map<String, @Nullable Object> SERVICE = Map.of("reachable", true);
+  private static final NodeStatus.Service SERVICE = service(true, "");
+
+  private static NodeStatus.Service service(boolean reachable, String trouble) {
+    return Json.convert(
+        Map.of("reachable", reachable, "trouble", trouble), NodeStatus.Service.class);
+  }
+
   private static final FileLayout AT_A = FileLayout.newBuilder().setHome(1).build();
   private static final FileLayout AT_A_AND_B = AT_A.toBuilder().setReplicas(2).addCopies(2).build();
 
@@ -55,8 +63,8 @@ class TroublesTest {
   }
 
   private static List<String> texts(
-      List<Host> hosts, @Nullable HurtFiles files, Map<String, @Nullable Object> service) {
-    List<Troubles.Trouble> found = new Troubles("10.0.0.1:7470").of(hosts, files, service);
+      List<Host> hosts, @Nullable HurtFiles files, NodeStatus.Service service) {
+    List<NodeStatus.Trouble> found = new Troubles("10.0.0.1:7470").of(hosts, files, service);
     assertThat(found).allSatisfy(one -> assertThat(one.cure()).isNotEmpty());
     return found.stream().map(one -> one.host() + ": " + one.text()).toList();
   }
@@ -149,11 +157,11 @@ class TroublesTest {
 
   @Test
   void theMetadataServiceIsNamed() {
-    assertThat(texts(List.of(), null, Map.of("reachable", false)))
+    assertThat(texts(List.of(), null, service(false, "")))
         .singleElement()
         .asString()
         .contains("metadata service does not answer");
-    assertThat(texts(List.of(), null, Map.of("reachable", true, "trouble", "replica 2 x")))
+    assertThat(texts(List.of(), null, service(true, "replica 2 x")))
         .containsExactly(": metadata service: replica 2 x");
     assertThat(texts(List.of(), null, SERVICE)).singleElement().asString().contains("does not say");
   }

@@ -1,0 +1,84 @@
+package io.regionfs.admin;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The reply to {@link ControlCommand#ACTIVITY}: what all hosts do. All rates are per second.
+ *
+ * @param time in milliseconds since 1970
+ * @param files the busiest ones
+ */
+public record ActivityReply(
+    long time,
+    List<Host> hosts,
+    List<FileUse> files,
+    NodeStatus.Service metadata,
+    @Nullable Map<String, Long> hurtFiles,
+    List<NodeStatus.Trouble> trouble) {
+
+  /**
+   * A host. Unless it is up, its numbers are 0, and JSON has only the components up to {@code
+   * state}.
+   *
+   * @param state up, silent or down
+   */
+  public record Host(
+      long id,
+      String name,
+      String address,
+      String state,
+      long lentBytes,
+      long usedBytes,
+      long pinnedBytes,
+      long files,
+      long passthroughFiles,
+      long pageCacheHits,
+      long pageCacheMisses,
+      long pageCacheRecalls,
+      Requests reads,
+      Requests writes,
+      Requests others,
+      long readBytes,
+      long writtenBytes,
+      List<FileMemory> largest)
+      implements Json.Sparse {
+    private static final Set<String> ALWAYS = Set.of("id", "name", "address", "state");
+
+    public Host {
+      reads = Objects.requireNonNullElse(reads, Requests.NONE);
+      writes = Objects.requireNonNullElse(writes, Requests.NONE);
+      others = Objects.requireNonNullElse(others, Requests.NONE);
+    }
+
+    public boolean isUp() {
+      return state.equals("up");
+    }
+
+    @Override
+    public boolean omits(String field, boolean isNull) {
+      return !isUp() && !ALWAYS.contains(field);
+    }
+  }
+
+  /** Requests of one kind. */
+  public record Requests(double rate, long meanMicros, long mostMicros) {
+    private static final Requests NONE = new Requests(0, 0, 0);
+  }
+
+  /** The memory of a file. The path is null if it is not known. */
+  public record FileMemory(long inode, @Nullable String path, long bytes) {}
+
+  /** How a host uses a file. The path is null if it is not known. */
+  public record FileUse(
+      String host,
+      long inode,
+      @Nullable String path,
+      double reads,
+      double writes,
+      long readBytes,
+      long writtenBytes) {}
+}

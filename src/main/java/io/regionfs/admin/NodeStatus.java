@@ -1,0 +1,137 @@
+package io.regionfs.admin;
+
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The reply to {@link ControlCommand#STATUS}: a node, and the cluster as the node sees it. What may
+ * be null is missing at nodes of version 0.2, unless its comment says otherwise.
+ *
+ * @param homeCalls the calls that this home has answered, by kind and in total. One-sided reads and
+ *     writes are not calls
+ * @param nodes empty if the metadata service does not answer
+ * @param hurtFiles how many are degraded, away and lost; empty if that is not known
+ */
+public record NodeStatus(
+    Node node,
+    Device fabric,
+    Capacity capacity,
+    Regions regions,
+    @Nullable Copies copies,
+    Map<String, Long> homeCalls,
+    @Nullable PageCache pageCache,
+    List<HostMessages.Host> nodes,
+    Service metadata,
+    @Nullable Map<String, Long> hurtFiles,
+    List<Trouble> trouble) {
+
+  /**
+   * The node that answers.
+   *
+   * @param openToAll whether other hosts reach its ports without proving anything
+   * @param filesAtHome how files whose home is this node are served, for display
+   */
+  public record Node(
+      long id,
+      String name,
+      long pid,
+      String mountPoint,
+      String stateDirectory,
+      String memoryDirectory,
+      String rpcAddress,
+      String dataAddress,
+      boolean secret,
+      boolean openToAll,
+      long fuseThreads,
+      String transport,
+      String filesAtHome,
+      @Nullable String trouble) {}
+
+  /**
+   * A node's device, and how much of its limits is used.
+   *
+   * @param port 0: the software device
+   */
+  public record Device(
+      String description,
+      boolean encrypted,
+      @Nullable String trouble,
+      String device,
+      long port,
+      String transport,
+      String atomics,
+      boolean onDemandPaging,
+      long mtu,
+      long inlineBytes,
+      long queueDepth,
+      long completionQueueDepth,
+      long readsAndAtomics,
+      long registrations,
+      long registrationsLimit,
+      long registeredBytes,
+      long pinnedLimitBytes,
+      long exposuresLimit,
+      String memoryLock,
+      String hugePages,
+      long connectionsFromOthers) {}
+
+  /** Memory. That of the cluster is null if the metadata service does not answer. */
+  public record Capacity(
+      long ownBytes,
+      long ownUsedBytes,
+      @Nullable Long clusterBytes,
+      @Nullable Long clusterUsedBytes)
+      implements Json.Sparse {}
+
+  /** The regions in this node's memory. */
+  public record Regions(
+      long own, String generation, long exposures, long pinnedBytes, long mappings) {}
+
+  /**
+   * Backups at this node, and of its files.
+   *
+   * @param onlyHere how many files cannot be read without this host
+   */
+  public record Copies(
+      long held,
+      long copiedFiles,
+      long incompleteFiles,
+      long missingBytes,
+      @Nullable Long onlyHere) {}
+
+  /** The kernel's cache of other hosts' files. */
+  public record PageCache(boolean enabled, long hits, long misses, long recalls) {}
+
+  /**
+   * The metadata service. If it is not reachable, it has an error instead of the components from
+   * {@code leader} to {@code uptimeSeconds}.
+   *
+   * @param clusterId null outside of a status, as is {@code embedded}
+   */
+  public record Service(
+      @Nullable String clusterId,
+      @Nullable Boolean embedded,
+      boolean reachable,
+      @Nullable String leader,
+      @Nullable Long inodes,
+      @Nullable Long commands,
+      @Nullable Long queries,
+      @Nullable Long locks,
+      @Nullable Long uptimeSeconds,
+      @Nullable String error,
+      long term,
+      List<Replica> replicas,
+      @Nullable String trouble)
+      implements Json.Sparse {}
+
+  /** A replica of the metadata service. */
+  public record Replica(long id, String address, boolean reachable, boolean leads) {}
+
+  /**
+   * Something that is wrong, and what to do about it.
+   *
+   * @param host its name; empty: the cluster
+   */
+  public record Trouble(String host, String text, String cure) {}
+}
