@@ -1,5 +1,8 @@
 package io.regionfs.daemon;
 
+import io.regionfs.model.Layout;
+import io.regionfs.placement.Placer;
+import io.regionfs.proto.TakeOverProgressOrBuilder;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.MoveMessages;
 import io.regionfs.meta.ClusterNode;
@@ -17,7 +20,6 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
-import io.regionfs.proto.TakeOverProgressOrBuilder;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
@@ -106,7 +108,7 @@ final class MoveControl {
       }
       Attributes file = metadata.attributes(new InodeId(wanted.inode()));
       NodeId from = wanted.from() == 0 ? file.home() : new NodeId((int) wanted.from());
-      if (file.type() != FileType.FILE || !(hasBytes(from, file) || lacksCopy(file))) {
+      if (file.type() != FileType.FILE || !mayHaveBytes(from, file.layout())) {
         return skipped(MoveMessages.Skipped.GONE);
       }
       ClusterNode node = target.isEmpty() ? withRoom(file, from, lenders) : host(target, lenders);
@@ -125,13 +127,19 @@ final class MoveControl {
     }
   }
 
-  private static boolean hasBytes(NodeId host, Attributes file) {
-    return file.isAt(host) || file.copies().hosts().contains(host);
+
+
+  /** A small backup is not in the layout while it is being filled. Its primary knows of it. */
+  private static boolean mayHaveBytes(NodeId host, Layout layout) {
+    return layout.partOf(host) >= 0 || (!layout.hasSeveralParts() && layout.part(0).lacksReplicas());
   }
 
-  /** The service does not know where a copy is being made. The file's home does. */
-  private static boolean lacksCopy(Attributes file) {
-    return file.copies().hosts().size() + 1 < file.copies().wanted();
+  /** Null if only a backup is to move, and no host can take it. */
+  private static @Nullable ClusterNode withRoom(Attributes file, NodeId from, List<ClusterNode> lenders) {
+    long share = file.allocatedBytes() / file.layout().parts().size();
+    return Placer.among(lenders).forMove(file.layout(), from, share)
+        .flatMap(id -> lenders.stream().filter(node -> node.id().equals(id)).findAny())
+        .orElse(null);
   }
 
   private static MoveMessages.Report skipped(MoveMessages.Skipped why) {
@@ -153,46 +161,9 @@ final class MoveControl {
     return TakeOverProgress.newBuilder().setFinished(true).setErrno(errno).setDetail(detail);
   }
 
-  /**
-   * A host with room for the file, or for one host's stripes. If there is none, one with a copy can
-   * become the home. Null if only a copy is to move, and no host can take it.
-   */
-  private static @Nullable ClusterNode withRoom(
-      Attributes file, NodeId from, List<ClusterNode> lenders) {
-    List<ClusterNode> others =
-        lenders.stream()
-            .filter(node -> !node.id().equals(from) && !hasBytes(node.id(), file))
-            .toList();
-    if (others.isEmpty() && file.stripes().exist()) {
-      throw new FsException(Errno.ENOSPC, "all other hosts have stripes of it already: add a host");
-    }
-    long share = file.allocatedBytes() / Math.max(1, file.stripes().hosts().size());
-    List<ClusterNode> possible = others.stream().filter(node -> node.freeBytes() > share).toList();
-    if (!possible.isEmpty()) {
-      return anyOf(possible);
-    }
-    if (!file.isAt(from)) {
-      return null;
-    }
-    return lenders.stream()
-        .filter(node -> file.copies().hosts().contains(node.id()) && node.freeBytes() > 0)
-        .findFirst()
-        .orElseThrow(() -> new FsException(Errno.ENOSPC, "no other host has room for it"));
-  }
 
-  /** One of the hosts, the more probably the more room it has. */
-  private static ClusterNode anyOf(List<ClusterNode> possible) {
-    long at =
-        ThreadLocalRandom.current()
-            .nextLong(possible.stream().mapToLong(ClusterNode::freeBytes).sum());
-    for (ClusterNode node : possible) {
-      at -= node.freeBytes();
-      if (at < 0) {
-        return node;
-      }
-    }
-    return possible.get(0);
-  }
+
+
 
   /** Has a host take no new files, or take them again. Names some that it has. */
   MoveMessages.Draining drain(MoveMessages.Drain request) {

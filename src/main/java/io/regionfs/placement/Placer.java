@@ -1,5 +1,8 @@
 package io.regionfs.placement;
 
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
@@ -78,5 +81,45 @@ public final class Placer {
                     : layout.partOf(node.id()) < 0 && node.hasRoomFor(heldBytes + neededBytes))
         .findFirst()
         .map(ClusterNode::id);
+  }
+
+  /**
+   * The host to which a replica moves if the operator names none: one with room, the more probably
+   * the more room it has. If there is none, a backup can become the primary.
+   *
+   * @param from has the replica, or is being filled with one
+   * @param bytes of the replica
+   * @return empty if a backup is to move, and no host can take it
+   * @throws FsException ENOSPC if a primary is to move, and no host can take it
+   */
+  public Optional<NodeId> forMove(Layout layout, NodeId from, long bytes) {
+    List<ClusterNode> others = except(layout.hosts()).except(List.of(from)).hosts;
+    List<ClusterNode> possible = others.stream().filter(node -> node.freeBytes() > bytes).toList();
+    if (!possible.isEmpty()) {
+      return Optional.of(byFreeMemory(possible));
+    }
+    if (layout.roleOf(from) != ReplicaSet.Role.PRIMARY) {
+      return Optional.empty();
+    }
+    List<NodeId> backups = layout.part(layout.partOf(from)).inSync();
+    for (ClusterNode node : hosts) {
+      if (backups.contains(node.id()) && node.freeBytes() > 0) {
+        return Optional.of(node.id());
+      }
+    }
+    throw new FsException(Errno.ENOSPC, others.isEmpty() && layout.hasSeveralParts()
+            ? "all other hosts have stripes of it already: add a host"
+            : "no other host has room for it");
+  }
+
+  private static NodeId byFreeMemory(List<ClusterNode> possible) {
+    long at = ThreadLocalRandom.current().nextLong(possible.stream().mapToLong(ClusterNode::freeBytes).sum());
+    for (ClusterNode node : possible) {
+      at -= node.freeBytes();
+      if (at < 0) {
+        return node.id();
+      }
+    }
+    throw new AssertionError("less than the sum");
   }
 }

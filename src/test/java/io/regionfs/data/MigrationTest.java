@@ -4,6 +4,7 @@ import static io.regionfs.data.MovingHomes.ONE;
 import static io.regionfs.data.MovingHomes.THREE;
 import static io.regionfs.data.MovingHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
@@ -127,6 +128,17 @@ class MigrationTest {
     assertThat(moved.getNotPrimary().getVersion()).isEqualTo(layout().version());
     assertThat(homes.reply(THREE, stat).getNotPrimary().getVersion())
         .isEqualTo(NotPrimaryException.UNKNOWN);
+  }
+
+  @Test
+  void aPartIsLostIfItsPrimaryRefusesUnderTheSameLayout() throws Exception {
+    write(ONE, ONE, 0, DATA);
+    try (Region region = homes.regionsAt(THREE).open(INODE, ONE, false)) {
+      assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+      assertThat(region.stat().size()).isEqualTo(DATA.length);
+      homes.restartWithoutMemory(TWO);
+      assertThatThrownBy(region::stat).isInstanceOf(NotPrimaryException.class).hasMessageContaining("lost");
+    }
   }
 
   @Test

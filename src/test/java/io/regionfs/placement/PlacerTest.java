@@ -1,6 +1,7 @@
 package io.regionfs.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Layout;
@@ -65,5 +66,28 @@ class PlacerTest {
     Layout replicated = layout.withPart(0, layout.part(0).withInSync(id(2)));
     assertThat(placer.forGrowth(replicated, 0, 1000, 100)).contains(id(2));
     assertThat(placer.forGrowth(replicated, 1, 1000, 100)).isEmpty();
+  }
+
+  @Test
+  void aPrimaryWithoutAnotherHostGoesToItsBackupAndABackupStays() {
+    Layout plain = Layout.plain(id(3));
+    Layout replicated = plain.withPart(0, plain.part(0).withInSync(id(2)));
+    assertThat(placer.forMove(replicated, id(3), 500)).contains(id(5));
+    assertThat(placer.forMove(replicated, id(3), 890)).contains(id(2));
+    assertThat(placer.forMove(replicated, id(2), 890)).isEmpty();
+    assertThatThrownBy(() -> placer.forMove(plain, id(3), 890)).hasMessageContaining("no other host has room");
+    Layout everywhere = Layout.striped(4096, List.of(id(1), id(2), id(3), id(5)));
+    assertThatThrownBy(() -> placer.forMove(everywhere, id(3), 1)).hasMessageContaining("add a host");
+  }
+
+  @Test
+  void balancingStopsWhenHostsAreEquallyFull() {
+    Balance.Load full = new Balance.Load(1, "full", 1000, 900);
+    Balance.Load empty = new Balance.Load(2, "empty", 2000, 0);
+    Balance balance = new Balance(List.of(full, empty));
+    assertThat(balance.choose(id -> id == 1, 700)).isEmpty();
+    assertThat(balance.choose(id -> true, 100)).isEmpty();
+    assertThat(balance.choose(id -> id == 1, 590)).contains(new Balance.Move(full, empty));
+    assertThat(balance.choose(id -> id == 1, 5)).isEmpty();
   }
 }
