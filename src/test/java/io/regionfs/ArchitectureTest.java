@@ -82,7 +82,8 @@ class ArchitectureTest {
           Map.entry("nio", Set.of("client", "fs", "data", "verbs", "posix", "model")),
           Map.entry("structures", Set.of("model")),
           Map.entry(LIBRARY, Set.of("structures", "data", "verbs", "posix", "model")),
-          Map.entry("admin", Set.of("placement", "client", "meta", "rpc", "proto", "posix", "model")),
+          Map.entry(
+              "admin", Set.of("placement", "client", "meta", "rpc", "proto", "posix", "model")),
           Map.entry(
               "monitor",
               Set.of(

@@ -2,7 +2,6 @@ package io.regionfs.admin;
 
 import io.regionfs.placement.Balance;
 import java.io.PrintWriter;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -14,11 +13,16 @@ public final class Balancer {
   /** Inodes, because a file may have several names. */
   private final Set<Long> moved = new HashSet<>();
 
-
-
   private Balancer(List<HostMessages.Host> all) {
-    balance = new Balance(all.stream().filter(host -> host.alive() && host.capacityBytes() > 0)
-                .map(host -> new Balance.Load(host.id(), host.name(), host.capacityBytes(), host.usedBytes())).toList());
+    balance =
+        new Balance(
+            all.stream()
+                .filter(host -> host.alive() && host.capacityBytes() > 0)
+                .map(
+                    host ->
+                        new Balance.Load(
+                            host.id(), host.name(), host.capacityBytes(), host.usedBytes()))
+                .toList());
   }
 
   /**
@@ -42,12 +46,14 @@ public final class Balancer {
     }
   }
 
-  
   private void consider(TreeWalk.Found found, FileMover mover) {
     FileMessages.Entry file = found.entry();
     long bytes = file.bytes() / Math.max(1, file.stripeHosts().size());
     if (!moved.contains(file.inode())) {
-      balance.choose(file::hasBytesAt, bytes).ifPresent(move -> {
+      balance
+          .choose(file::hasBytesAt, bytes)
+          .ifPresent(
+              move -> {
                 moved.add(file.inode());
                 mover.move(found, move.to().name(), move.from().id());
               });

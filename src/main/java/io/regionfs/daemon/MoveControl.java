@@ -1,8 +1,5 @@
 package io.regionfs.daemon;
 
-import io.regionfs.model.Layout;
-import io.regionfs.placement.Placer;
-import io.regionfs.proto.TakeOverProgressOrBuilder;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.MoveMessages;
 import io.regionfs.meta.ClusterNode;
@@ -12,14 +9,17 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.monitor.RenewedValue;
+import io.regionfs.placement.Placer;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
+import io.regionfs.proto.TakeOverProgressOrBuilder;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
@@ -30,7 +30,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.DoubleSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -127,17 +126,18 @@ final class MoveControl {
     }
   }
 
-
-
   /** A small backup is not in the layout while it is being filled. Its primary knows of it. */
   private static boolean mayHaveBytes(NodeId host, Layout layout) {
-    return layout.partOf(host) >= 0 || (!layout.hasSeveralParts() && layout.part(0).lacksReplicas());
+    return layout.partOf(host) >= 0
+        || (!layout.hasSeveralParts() && layout.part(0).lacksReplicas());
   }
 
   /** Null if only a backup is to move, and no host can take it. */
-  private static @Nullable ClusterNode withRoom(Attributes file, NodeId from, List<ClusterNode> lenders) {
+  private static @Nullable ClusterNode withRoom(
+      Attributes file, NodeId from, List<ClusterNode> lenders) {
     long share = file.allocatedBytes() / file.layout().parts().size();
-    return Placer.among(lenders).forMove(file.layout(), from, share)
+    return Placer.among(lenders)
+        .forMove(file.layout(), from, share)
         .flatMap(id -> lenders.stream().filter(node -> node.id().equals(id)).findAny())
         .orElse(null);
   }
@@ -160,10 +160,6 @@ final class MoveControl {
   private static TakeOverProgress.Builder finished(int errno, String detail) {
     return TakeOverProgress.newBuilder().setFinished(true).setErrno(errno).setDetail(detail);
   }
-
-
-
-
 
   /** Has a host take no new files, or take them again. Names some that it has. */
   MoveMessages.Draining drain(MoveMessages.Drain request) {

@@ -3,12 +3,13 @@ package io.regionfs.placement;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.function.LongPredicate;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.LongPredicate;
 
-
-/** Chooses moves that make all hosts about equally full, and counts them as done. For one thread. */
+/**
+ * Chooses moves that make all hosts about equally full, and counts them as done. For one thread.
+ */
 public final class Balance {
   /** A host may be this part of its memory fuller or emptier than the others. */
   private static final double TOLERANCE = 0.02;
@@ -38,11 +39,23 @@ public final class Balance {
    */
   public Optional<Move> choose(LongPredicate hasReplica, long bytes) {
     Comparator<Load> bySurplus = Comparator.comparingLong(this::surplusOf);
-    Load from = surplus.keySet().stream()
-            .filter(host -> hasReplica.test(host.id) && surplusOf(host) > (long) (host.capacityBytes * TOLERANCE))
-            .max(bySurplus).orElse(null);
-    Load to = surplus.keySet().stream().filter(host -> !hasReplica.test(host.id)).min(bySurplus).orElse(null);
-    if (from == null || to == null || bytes <= 0 || bytes > Math.min(surplusOf(from), -surplusOf(to))) {
+    Load from =
+        surplus.keySet().stream()
+            .filter(
+                host ->
+                    hasReplica.test(host.id)
+                        && surplusOf(host) > (long) (host.capacityBytes * TOLERANCE))
+            .max(bySurplus)
+            .orElse(null);
+    Load to =
+        surplus.keySet().stream()
+            .filter(host -> !hasReplica.test(host.id))
+            .min(bySurplus)
+            .orElse(null);
+    if (from == null
+        || to == null
+        || bytes <= 0
+        || bytes > Math.min(surplusOf(from), -surplusOf(to))) {
       return Optional.empty();
     }
     surplus.merge(from, -bytes, Long::sum);

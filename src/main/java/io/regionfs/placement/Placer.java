@@ -1,11 +1,11 @@
 package io.regionfs.placement;
 
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.model.ReplicaSet;
-import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -107,13 +107,17 @@ public final class Placer {
         return Optional.of(node.id());
       }
     }
-    throw new FsException(Errno.ENOSPC, others.isEmpty() && layout.hasSeveralParts()
+    throw new FsException(
+        Errno.ENOSPC,
+        others.isEmpty() && layout.hasSeveralParts()
             ? "all other hosts have stripes of it already: add a host"
             : "no other host has room for it");
   }
 
   private static NodeId byFreeMemory(List<ClusterNode> possible) {
-    long at = ThreadLocalRandom.current().nextLong(possible.stream().mapToLong(ClusterNode::freeBytes).sum());
+    long at =
+        ThreadLocalRandom.current()
+            .nextLong(possible.stream().mapToLong(ClusterNode::freeBytes).sum());
     for (ClusterNode node : possible) {
       at -= node.freeBytes();
       if (at < 0) {

@@ -1,8 +1,13 @@
 package io.regionfs.replication;
 
 import io.regionfs.data.Region;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * replace the home.
  */
 public final class Backup {
+  /** A backup gets memory for this many bytes in one call. */
+  private static final long ALLOCATED_BYTES = 16 << 20;
+
   private final NodeId host;
   private final long number;
   private final Region region;
@@ -27,6 +35,12 @@ public final class Backup {
 
   /** How far the backup has got memory ahead of the copied bytes. */
   private long allocatedTo;
+
+  /** Where the range of {@link #allocating} begins. */
+  private long allocatingFrom;
+
+  /** The latest call that gives it memory. */
+  private CompletableFuture<?> allocating = CompletableFuture.completedFuture(null);
 
   private volatile @Nullable FsException failure;
 
@@ -94,14 +108,48 @@ public final class Backup {
   void beginCopying(long size) {
     goal = size;
     allocatedTo = 0;
+    allocatingFrom = 0;
   }
 
-  long allocatedTo() {
-    return allocatedTo;
+  /**
+   * Has the backup allocate memory for the next bytes while the present ones are sent. That may
+   * also extend it, so this is only for a backup that is not in sync: it gets its size at the end.
+   *
+   * @param data where the bytes begin that are sent now
+   * @param dataEnd where the next hole begins
+   */
+  void allocateAhead(long data, long dataEnd, Executor background) {
+    if (data >= allocatingFrom) {
+      awaitMemory();
+      if (data >= allocatedTo) {
+        allocate(data, dataEnd, Runnable::run);
+        awaitMemory();
+      }
+      allocate(allocatedTo, dataEnd, background);
+    }
   }
 
-  void allocatedTo(long offset) {
-    allocatedTo = offset;
+  private void allocate(long from, long dataEnd, Executor thread) {
+    long end = Math.min(dataEnd, (from / ALLOCATED_BYTES + 1) * ALLOCATED_BYTES);
+    allocatingFrom = from;
+    if (end > from) {
+      allocatedTo = end;
+      allocating =
+          CompletableFuture.runAsync(
+              () -> region.allocate(FallocateMode.ALLOCATE, from, end - from), thread);
+    }
+  }
+
+  /** Waits for {@link #allocateAhead}, whose call has a deadline, and throws its failure. */
+  void awaitMemory() {
+    try {
+      allocating.join();
+    } catch (CompletionException e) {
+      FsException why = e.getCause() instanceof FsException refusal ? refusal : null;
+      throw why != null && why.errno() != Errno.EINTR
+          ? why
+          : new FsException(Errno.EIO, "the copy got no memory", e);
+    }
   }
 
   /** Why the backup was given up; null if no change of it has failed. */

@@ -32,6 +32,9 @@ final class BackupHosts implements AutoCloseable {
   private final ExecutorService drops =
       Executors.newSingleThreadExecutor(DaemonThreads.named("copy-drop"));
 
+  private final ExecutorService allocations =
+      Executors.newCachedThreadPool(DaemonThreads.numbered("copy-memory"));
+
   /** Regions that may have fewer copies than they should. */
   private final Set<InodeId> incomplete = ConcurrentHashMap.newKeySet();
 
@@ -133,6 +136,17 @@ final class BackupHosts implements AutoCloseable {
     later(() -> others.dropCopy(inode, host, number));
   }
 
+  /**
+   * Runs a call that allocates memory at a backup, in another thread unless this host is leaving.
+   */
+  void allocate(Runnable call) {
+    try {
+      allocations.execute(call);
+    } catch (RejectedExecutionException e) {
+      call.run();
+    }
+  }
+
   void incomplete(InodeId inode) {
     incomplete.add(inode);
   }
@@ -175,6 +189,7 @@ final class BackupHosts implements AutoCloseable {
   @Override
   public void close() {
     drops.shutdown();
+    allocations.shutdownNow();
     synchronized (idle) {
       closed = true;
       idle.forEach(TransferBuffer::close);

@@ -24,9 +24,6 @@ final class Resync {
   private static final Logger LOG = LoggerFactory.getLogger(Resync.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
 
-  /** A backup gets memory for this many bytes in one call. */
-  private static final long ALLOCATED_BYTES = 16 << 20;
-
   /** A host that takes over the region asks for its next step more often than this. */
   private static final long MOVING_NANOS = TimeUnit.SECONDS.toNanos(10);
 
@@ -245,10 +242,8 @@ final class Resync {
     if (copy.copied() == 0 && (data > 0 || dataEnd < copy.goal())) {
       copy.region().truncate(copy.goal());
     }
-    if (data >= copy.allocatedTo() && dataEnd - data > PIECE_BYTES) {
-      long end = Math.min(dataEnd, (data / ALLOCATED_BYTES + 1) * ALLOCATED_BYTES);
-      copy.region().allocate(FallocateMode.ALLOCATE, data, end - data);
-      copy.allocatedTo(end);
+    if (!copy.counts() && dataEnd - data > PIECE_BYTES) {
+      copy.allocateAhead(data, dataEnd, hosts::allocate);
     }
   }
 
@@ -256,6 +251,7 @@ final class Resync {
     primary.at(
         List.of(copy),
         one -> {
+          copy.awaitMemory();
           one.truncate(size);
           var unused = one.finalStat();
           one.setModified(region.slot().stat().mtime());

@@ -137,7 +137,9 @@ class MigrationTest {
       assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
       assertThat(region.stat().size()).isEqualTo(DATA.length);
       homes.restartWithoutMemory(TWO);
-      assertThatThrownBy(region::stat).isInstanceOf(NotPrimaryException.class).hasMessageContaining("lost");
+      assertThatThrownBy(region::stat)
+          .isInstanceOf(NotPrimaryException.class)
+          .hasMessageContaining("lost");
     }
   }
 

@@ -75,9 +75,11 @@ class PlacerTest {
     assertThat(placer.forMove(replicated, id(3), 500)).contains(id(5));
     assertThat(placer.forMove(replicated, id(3), 890)).contains(id(2));
     assertThat(placer.forMove(replicated, id(2), 890)).isEmpty();
-    assertThatThrownBy(() -> placer.forMove(plain, id(3), 890)).hasMessageContaining("no other host has room");
+    assertThatThrownBy(() -> placer.forMove(plain, id(3), 890))
+        .hasMessageContaining("no other host has room");
     Layout everywhere = Layout.striped(4096, List.of(id(1), id(2), id(3), id(5)));
-    assertThatThrownBy(() -> placer.forMove(everywhere, id(3), 1)).hasMessageContaining("add a host");
+    assertThatThrownBy(() -> placer.forMove(everywhere, id(3), 1))
+        .hasMessageContaining("add a host");
   }
 
   @Test
