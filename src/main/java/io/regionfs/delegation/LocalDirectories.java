@@ -1,8 +1,8 @@
 package io.regionfs.delegation;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.meta.AllowanceService.Allowance;
 import io.regionfs.meta.DelegatedDirectories;
+import io.regionfs.meta.DelegatedQuotas;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.DelegatedNamespace;
 import io.regionfs.metaserver.state.HeapNeeds;
@@ -19,12 +19,10 @@ import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DelegatedPartQuery;
 import io.regionfs.proto.FileLock;
-import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
-import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SnapshotInode;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -119,7 +117,6 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   @GuardedBy("sender.lock")
   private long noneBefore = System.nanoTime();
 
-  @GuardedBy("sender.lock")
   private final LocalQuotas quotas;
 
   /** Whether any directory is delegated; read without the lock. */
@@ -280,43 +277,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   }
 
   @Override
-  public void quotas(long version, Set<Integer> users) {
-    sender.lock.lock();
-    try {
-      quotas.changed(version, users);
-    } finally {
-      sender.lock.unlock();
-    }
-  }
-
-  @Override
-  public @Nullable Allowance allow(RequestAllowance request) {
-    sender.lock();
-    try {
-      return quotas.allow(request);
-    } finally {
-      sender.lock.unlock();
-    }
-  }
-
-  @Override
-  public boolean isLimited(InodeId file) {
-    sender.lock.lock();
-    try {
-      return quotas.isLimited(file.value());
-    } finally {
-      sender.lock.unlock();
-    }
-  }
-
-  @Override
-  public void returnAllowances(List<HostAllowance> allowances) {
-    sender.lock();
-    try {
-      quotas.returnAllowances(allowances);
-    } finally {
-      sender.lock.unlock();
-    }
+  public DelegatedQuotas quotas() {
+    return quotas;
   }
 
   @GuardedBy("sender.lock")

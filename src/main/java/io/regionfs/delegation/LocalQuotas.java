@@ -3,10 +3,12 @@ package io.regionfs.delegation;
 import io.regionfs.delegation.AllowanceLedger.Account;
 import io.regionfs.delegation.AllowanceLedger.Amount;
 import io.regionfs.meta.AllowanceService.Allowance;
+import io.regionfs.meta.DelegatedQuotas;
 import io.regionfs.metaserver.state.DelegatedNamespace;
 import io.regionfs.metaserver.state.QuotaScope;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.RequestAllowance;
@@ -22,10 +24,11 @@ import org.jspecify.annotations.Nullable;
  * file, are taken from an allowance of this node ({@link AllowanceLedger}). If the node cannot get
  * one, the service decides, so only the service ever answers EDQUOT.
  *
- * <p>The caller holds the lock of the {@link CommandSender}. Methods that wait release it.
+ * <p>The public methods take the lock of the {@link CommandSender}; callers of the others hold it.
+ * Methods that wait release it.
  */
 @SuppressWarnings("GuardedBy") // see above
-final class LocalQuotas {
+final class LocalQuotas implements DelegatedQuotas {
   /** For a larger file the service gives memory ahead, which needs fewer commands. */
   private static final long SMALL_FILE_BYTES = 1 << 20;
 
@@ -57,9 +60,15 @@ final class LocalQuotas {
     this.host = host;
   }
 
-  void changed(long newVersion, Set<Integer> users) {
-    version = newVersion;
-    limitedUsers = users;
+  @Override
+  public void changed(long newVersion, Set<Integer> users) {
+    sender.lock.lock();
+    try {
+      version = newVersion;
+      limitedUsers = users;
+    } finally {
+      sender.lock.unlock();
+    }
   }
 
   /** Null if no quota applies. */
@@ -130,11 +139,16 @@ final class LocalQuotas {
 
   // ---- memory
 
-  /** Whether a quota is known to limit the memory of a file here. */
-  boolean isLimited(long file) {
-    QuotaScope scope = limiting(host.names().scopeOf(file));
-    Account account = scope == null ? null : current(scope);
-    return account != null && account.limitsBytes();
+  @Override
+  public boolean isLimited(InodeId file) {
+    sender.lock.lock();
+    try {
+      QuotaScope scope = limiting(host.names().scopeOf(file.value()));
+      Account account = scope == null ? null : current(scope);
+      return account != null && account.limitsBytes();
+    } finally {
+      sender.lock.unlock();
+    }
   }
 
   /** Null if the service has said nothing of this scope since the quotas changed. */
@@ -143,8 +157,17 @@ final class LocalQuotas {
     return account != null && account.version() >= version ? account : null;
   }
 
-  /** See {@link io.regionfs.meta.DelegatedDirectories#allow}. */
-  @Nullable Allowance allow(RequestAllowance request) {
+  @Override
+  public @Nullable Allowance allow(RequestAllowance request) {
+    sender.lock();
+    try {
+      return decide(request);
+    } finally {
+      sender.lock.unlock();
+    }
+  }
+
+  private @Nullable Allowance decide(RequestAllowance request) {
     long start = System.nanoTime();
     Runnable await = () -> awaitBriefly(start);
     Amount more = new Amount(0, request.getLeast() - request.getHeld());
@@ -189,14 +212,19 @@ final class LocalQuotas {
     sender.await(start, left);
   }
 
-  /** See {@link io.regionfs.meta.DelegatedDirectories#returnAllowances}. */
-  void returnAllowances(List<HostAllowance> allowances) {
+  @Override
+  public void returnAllowances(List<HostAllowance> allowances) {
     long start = System.nanoTime();
     Runnable await = () -> awaitBriefly(start);
-    allowances.forEach(allowance -> ledger.recalled(QuotaScope.of(allowance)));
-    awaitCommands(await);
-    if (!allowances.isEmpty() && ledger.isReserved()) {
-      awaitBatch(await);
+    sender.lock();
+    try {
+      allowances.forEach(allowance -> ledger.recalled(QuotaScope.of(allowance)));
+      awaitCommands(await);
+      if (!allowances.isEmpty() && ledger.isReserved()) {
+        awaitBatch(await);
+      }
+    } finally {
+      sender.lock.unlock();
     }
   }
 }

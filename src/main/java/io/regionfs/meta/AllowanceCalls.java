@@ -40,13 +40,13 @@ final class AllowanceCalls implements AllowanceService {
   public Allowance request(InodeId inode, long held, long least, long most) {
     Operation.Builder operation = Operations.requestAllowance(inode, held, least, most);
     operation.getRequestAllowanceBuilder().setHost(home.value());
-    Allowance own = delegated.get().allow(operation.getRequestAllowance());
+    Allowance own = delegated.get().quotas().allow(operation.getRequestAllowance());
     return own != null ? own : send(operation);
   }
 
   @Override
   public boolean isKnownLimited(InodeId inode) {
-    return delegated.get().isLimited(inode);
+    return delegated.get().quotas().isLimited(inode);
   }
 
   private Allowance send(Operation.Builder operation) {

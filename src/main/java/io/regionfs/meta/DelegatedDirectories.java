@@ -3,15 +3,12 @@ package io.regionfs.meta;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileLock;
-import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
-import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SnapshotInode;
 import java.time.Duration;
 import java.util.List;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -100,29 +97,10 @@ public interface DelegatedDirectories {
    */
   void requested(Create asked, @Nullable SnapshotInode directory);
 
-  /**
-   * The quotas have changed.
-   *
-   * @param users those that have a quota now
-   */
-  default void quotas(long version, Set<Integer> users) {}
-
-  /**
-   * Decides how much memory this host may use for a file, as {@link AllowanceService#request}.
-   *
-   * @return null if the service has to decide. It then knows all earlier commands about the file.
-   */
-  default AllowanceService.@Nullable Allowance allow(RequestAllowance request) {
-    return null;
+  /** How commands here stay within quotas. */
+  default DelegatedQuotas quotas() {
+    return DelegatedQuotas.NONE;
   }
-
-  /** Whether the file is here, and a quota is known to limit its memory. Does not wait. */
-  default boolean isLimited(InodeId file) {
-    return false;
-  }
-
-  /** Returns when the service has committed all commands, and the return of these allowances. */
-  default void returnAllowances(List<HostAllowance> allowances) {}
 
   /** Somebody looked up a name in a directory. */
   default void found(InodeId directory, InodeId inode) {}

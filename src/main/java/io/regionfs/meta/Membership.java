@@ -369,7 +369,7 @@ public final class Membership implements AutoCloseable {
 
   /** The first time, this is done when {@link #start} returns. */
   private void learn(QuotaNotice quotas, Listener listener) {
-    metadata.delegated().quotas(quotas.getVersion(), Set.copyOf(quotas.getUsersList()));
+    metadata.delegated().quotas().changed(quotas.getVersion(), Set.copyOf(quotas.getUsersList()));
     if (!learning.compareAndSet(false, true)) {
       return;
     }

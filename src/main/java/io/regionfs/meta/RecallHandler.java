@@ -62,7 +62,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
 
   private Reply returnAllowances(Recall recall) {
     try {
-      delegated.get().returnAllowances(recall.getAllowances().getAllowancesList());
+      delegated.get().quotas().returnAllowances(recall.getAllowances().getAllowancesList());
       return Reply.getDefaultInstance();
     } catch (FsException e) {
       return Refusal.of(e.errno(), "allowances were not returned: " + e.getMessage());
