@@ -6,7 +6,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.Stripes;
+import io.regionfs.model.Layout;
 import java.nio.charset.StandardCharsets;
 
 /**
@@ -28,11 +28,12 @@ final class StripeAttribute {
     if (attributes.type() != FileType.FILE) {
       return metadata.xattr(inode, NAME);
     }
-    Stripes stripes = attributes.stripes();
-    if (!stripes.exist()) {
+    Layout layout = attributes.layout();
+    if (!layout.isStriped()) {
       throw new FsException(Errno.ENODATA, "the file is not striped");
     }
-    String text = stripes.hosts().size() + "x" + stripes.bytes() / KIBIBYTE + "K";
+    long hosts = layout.parts().stream().filter(part -> part.start() == 0).count();
+    String text = hosts + "x" + layout.stripeBytes() / KIBIBYTE + "K";
     return text.getBytes(StandardCharsets.UTF_8);
   }
 

@@ -72,18 +72,6 @@ public record Attributes(
     return layout.home();
   }
 
-  /** The replicas of the first part. */
-  public Copies copies() {
-    return new Copies(layout.wanted(), layout.part(0).inSync());
-  }
-
-  /** The stripes of the file, without their backups. */
-  public Stripes stripes() {
-    return layout.isStriped()
-        ? new Stripes(layout.stripeBytes(), layout.primaries())
-        : Stripes.NONE;
-  }
-
   /** Whether the node is the primary of a part of the file. */
   public boolean isAt(NodeId node) {
     return layout.roleOf(node) == ReplicaSet.Role.PRIMARY;

@@ -167,7 +167,7 @@ class CopiedRegionTest {
           RegionBytes bytes = new RegionBytes(two);
           Region region = two.open(INODE, ONE, false)) {
         bytes.write(region, 0, data);
-        NodeId copy = homes.attributes(INODE).copies().hosts().get(0);
+        NodeId copy = homes.attributes(INODE).layout().part(0).inSync().get(0);
         for (NodeId host : List.of(ONE, copy)) {
           assertThatThrownBy(() -> former.makeCopy(INODE, host, 5, other(copy)))
               .isInstanceOf(FsException.class)
@@ -182,7 +182,7 @@ class CopiedRegionTest {
     @Test
     void theNewHomeGivesNoFileToTheKernel() throws Exception {
       homes.make(INODE, 2);
-      homes.kill(other(homes.attributes(INODE).copies().hosts().get(0)));
+      homes.kill(other(homes.attributes(INODE).layout().part(0).inSync().get(0)));
       homes.kill(ONE);
       NodeId home = homes.homeAfter(ONE, INODE);
       Regions regions = homes.regionsAt(home);
@@ -197,7 +197,7 @@ class CopiedRegionTest {
     @Test
     void aHomeWithoutCopiesMakesThemAfterItHasStartedAgain() throws Exception {
       homes.make(INODE, 2);
-      NodeId home = homes.attributes(INODE).copies().hosts().get(0);
+      NodeId home = homes.attributes(INODE).layout().part(0).inSync().get(0);
       homes.kill(other(home));
       homes.kill(ONE);
       assertThat(homes.homeAfter(ONE, INODE)).isEqualTo(home);
@@ -284,14 +284,14 @@ class CopiedRegionTest {
     @Test
     void aLostCopyIsMadeAnew() throws Exception {
       homes.make(INODE, 2);
-      NodeId lost = homes.attributes(INODE).copies().hosts().get(0);
+      NodeId lost = homes.attributes(INODE).layout().part(0).inSync().get(0);
       Regions one = homes.regionsAt(ONE);
       try (RegionBytes bytes = new RegionBytes(one);
           Region region = one.open(INODE, ONE, false)) {
         bytes.write(region, 0, RegionBytes.pattern(3_000_000, 1));
         homes.kill(lost);
         bytes.write(region, 2_000_000, RegionBytes.pattern(3_000_000, 2));
-        while (!homes.attributes(INODE).copies().hosts().equals(List.of(other(lost)))) {
+        while (!homes.attributes(INODE).layout().part(0).inSync().equals(List.of(other(lost)))) {
           Thread.sleep(5);
         }
         homes.assertCopiesAreEqual(INODE);

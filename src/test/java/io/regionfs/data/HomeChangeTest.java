@@ -87,7 +87,7 @@ class HomeChangeTest {
   }
 
   private List<NodeId> copies() {
-    return homes.attributes(INODE).copies().hosts();
+    return homes.attributes(INODE).layout().part(0).inSync();
   }
 
   private NodeId hostWithoutBytes() {

@@ -64,7 +64,9 @@ class LostCopiesTest {
     long lost = lostAt(TWO);
     // The home may have noticed some by itself, and have had the service forget them.
     long unlisted =
-        files.stream().filter(file -> homes.attributes(file).copies().hosts().isEmpty()).count();
+        files.stream()
+            .filter(file -> homes.attributes(file).layout().part(0).inSync().isEmpty())
+            .count();
     int there = homes.keeper(TWO).heldCopyCount();
     assertThat(lacking + there).isGreaterThanOrEqualTo(FILES);
     assertThat(lost + unlisted + there).isGreaterThanOrEqualTo(FILES);

@@ -39,7 +39,7 @@ class WriteLeaseTest {
   @BeforeEach
   void make() {
     homes.make(INODE, 2);
-    other = homes.attributes(INODE).copies().hosts().get(0);
+    other = homes.attributes(INODE).layout().part(0).inSync().get(0);
     writer = other.equals(MovingHomes.TWO) ? MovingHomes.THREE : MovingHomes.TWO;
   }
 
@@ -170,7 +170,7 @@ class WriteLeaseTest {
       bytes.write(region, 70L * BLOCK, block(1));
       homes.assertCopiesAreEqual(INODE);
       assertThat(bytes.read(region, 70L * BLOCK, BLOCK)).isEqualTo(block(1));
-      assertThat(homes.attributes(INODE).copies().hosts()).containsExactly(other);
+      assertThat(homes.attributes(INODE).layout().part(0).inSync()).containsExactly(other);
     }
   }
 

@@ -63,7 +63,8 @@ class ChangesByOthersTest {
   @Test
   void theHolderKnowsOfCopiesAndOfAFailover() {
     change(other, part -> part.withInSync(other.id()));
-    assertThat(holder.metadata.attributes(file).copies().hosts()).containsExactly(other.id());
+    assertThat(holder.metadata.attributes(file).layout().part(0).inSync())
+        .containsExactly(other.id());
     Layout now = other.metadata.attributes(file).layout();
     other.metadata.changeLayout(file, now.withPart(0, ReplicaSet.of(other.id())), other.id(), true);
     assertThat(holder.metadata.attributes(file).home()).isEqualTo(other.id());

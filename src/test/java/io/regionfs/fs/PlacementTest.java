@@ -127,7 +127,7 @@ class PlacementTest {
   }
 
   private int wantedOfNew(RegionFileSystem node, InodeId in) {
-    return node.makeFile(in, Name.of("x" + names++), 0644, Files.CALLER).copies().wanted();
+    return node.makeFile(in, Name.of("x" + names++), 0644, Files.CALLER).layout().wanted();
   }
 
   @ParameterizedTest
