@@ -113,7 +113,8 @@ final class DataCalls {
     switch (call.getCallCase()) {
       case ATTACH -> {
         boolean mayBeNew = call.getAttach().getMayBeNew();
-        LentRegion region = mayBeNew ? memory.findOrMake(inode) : find(call);
+        long version = call.hasLayoutVersion() ? call.getLayoutVersion() : Regions.ANY_LAYOUT;
+        LentRegion region = mayBeNew ? memory.findOrMake(inode, version) : find(call);
         boolean swaps = !readOnly && region.lentSlot().attach(call.getAttach().getHasAtomics());
         return HomeReplies.attached(
             region, inode, memory.slotPlace(region, access), swaps, memory.generation());

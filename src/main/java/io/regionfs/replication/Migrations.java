@@ -106,7 +106,9 @@ public final class Migrations implements AutoCloseable {
     ReplicaSet part = steps.ownPart(file.layout());
     boolean neverWritten = file.size() == 0 && !file.atHome() && part.inSync().isEmpty();
     return replicator.forMove(
-        inode, neverWritten ? memory.findOrMake(inode) : memory.find(inode), part.wanted());
+        inode,
+        neverWritten ? memory.findOrMake(inode, file.layout().version()) : memory.find(inode),
+        part.wanted());
   }
 
   /** Makes a backup the primary, between two changes. Returns the final size and times. */

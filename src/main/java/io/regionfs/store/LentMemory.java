@@ -13,6 +13,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
+import io.regionfs.proto.Fenced;
 import io.regionfs.store.passthrough.LingeringMappings;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
@@ -329,17 +330,29 @@ public final class LentMemory implements Regions {
 
   /** Makes the region of a new file, if there is none yet. */
   public void make(InodeId inode) {
-    var unused = findOrMake(inode);
+    var unused = findOrMake(inode, ANY_LAYOUT);
   }
 
-  public LentRegion findOrMake(InodeId inode) {
+  /**
+   * As {@link #find}, but makes an empty region of a file that was never written. It makes none for
+   * a caller that may not know that the file has moved away: nobody would read its bytes.
+   *
+   * @param layoutVersion that the caller knows, or {@link #ANY_LAYOUT}
+   */
+  public LentRegion findOrMake(InodeId inode, long layoutVersion) {
     checkInode(inode);
     LentRegion found = regions.get(inode);
     if (found != null) {
       return found;
     }
     synchronized (held) { // a copy has the same file as a region would
-      return held.has(inode) ? find(inode) : regions.computeIfAbsent(inode, this::newRegion);
+      long left = departures.getOrDefault(inode, NotPrimaryException.UNKNOWN);
+      boolean outdated =
+          left != NotPrimaryException.UNKNOWN
+              && (layoutVersion < left || layoutVersion == ANY_LAYOUT);
+      return held.has(inode) || outdated
+          ? find(inode)
+          : regions.computeIfAbsent(inode, this::newRegion);
     }
   }
 
@@ -370,7 +383,8 @@ public final class LentMemory implements Regions {
   @Override
   @MustBeClosed
   public Region open(InodeId inode, NodeId home, boolean mayBeNew, long layoutVersion) {
-    return LocalRegion.patient(mayBeNew ? findOrMake(inode) : find(inode), traffic, layoutVersion);
+    return LocalRegion.patient(
+        mayBeNew ? findOrMake(inode, layoutVersion) : find(inode), traffic, layoutVersion);
   }
 
   @Override

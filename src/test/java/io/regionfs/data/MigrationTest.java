@@ -144,6 +144,30 @@ class MigrationTest {
   }
 
   @Test
+  void aFirstWriterThatComesLateFollowsAnEmptyFile() throws Exception {
+    write(ONE, ONE, 0, new byte[0]);
+    assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+    for (NodeId writer : List.of(ONE, THREE)) {
+      byte[] data = RegionBytes.pattern(100, writer.value());
+      Regions regions = homes.regionsAt(writer);
+      try (RegionBytes bytes = new RegionBytes(regions);
+          Region region = regions.open(INODE, Layout.plain(ONE), true)) {
+        bytes.write(region, 0, data);
+      }
+      assertThat(readAt(TWO, 0, data.length)).isEqualTo(data);
+    }
+  }
+
+  @Test
+  void aMoveGoesOnAfterThePrimaryHasStartedAgain() throws Exception {
+    syncBackup();
+    homes.restart(ONE);
+    assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+    assertPlainAt(TWO);
+    assertThat(readAt(TWO, 0, DATA.length)).isEqualTo(DATA);
+  }
+
+  @Test
   void aLateRequestPromotesNobody() throws Exception {
     syncBackup();
     Reply late =
