@@ -145,12 +145,14 @@ final class FurtherPart {
   private void commit(Region file, long start, NodeId target) {
     try (Region part = regions.at(target).open(inode, target, true, next);
         TransferBuffer buffer = regions.newBuffer(BUFFER_BYTES)) {
-      Fenced unused = regions.at(target).fence(inode, target, next);
+      long free = regions.at(target).fence(inode, target, next).freeBytes();
+      List<Range> tail = tail(file, start);
+      require(free >= bytesOf(tail) + BUFFER_BYTES, "the other host is full by now");
       part.writesInPiecesOf(PAGE_BYTES);
       part.truncate(0);
       RegionCopy copy = new RegionCopy(file, part, buffer);
-      for (Range range : tail(file, start)) {
-        copy.copyAll(range.from, range.to);
+      for (Range range : tail) {
+ copy.copyAll(range.from, range.to);
       }
       regions.changeLayout(inode, layout.withComponent(start, List.of(target)));
     }

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.Region;
+import io.regionfs.RegionBuffer;
+import io.regionfs.RegionHeap;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -83,22 +85,32 @@ class SpreadFilesIT {
   }
 
   @Test
-  void filesWithCopiesAreMemoryToRead() throws IOException {
+  void filesWithCopiesAreMemoryWithoutAtomics() throws IOException {
     Path file = written("replicas");
     try (Region region = Region.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
       assertThat(region.size()).isEqualTo(SIZE);
       assertThat(region.getLong(1_048_000)).isZero();
       assertThat(region.getLong(0)).isNotZero();
-      assertThatThrownBy(() -> region.putLong(0, 1)).hasMessageContaining("write it as a file");
-      assertThatThrownBy(() -> region.getAndAdd(0, 1)).hasMessageContaining("write it as a file");
+      region.putLong(0, 1);
+      assertThat(Files.readAllBytes(two.resolve("replicas/file"))).startsWith(1, 0, 0, 0);
+      assertThatThrownBy(() -> region.getAndAdd(0, 1)).hasMessageContaining("has copies");
     }
   }
 
   @Test
-  void stripedFilesAreNoMemory() throws IOException {
+  void stripedFilesAreMemoryWithoutRecords() throws IOException {
     Path file = written("stripe");
-    assertThatThrownBy(() -> Region.open(file).close())
-        .isInstanceOf(IOException.class)
-        .hasMessageContainingAll("/stripe/file", "use it as a file");
+    int second = 512 << 10;
+    try (Region region = Region.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
+        RegionBuffer buffer = region.register(ByteBuffer.allocateDirect(SIZE))) {
+      region.putLong(second, 40);
+      assertThat(region.getAndAdd(second, 2)).isEqualTo(40);
+      region.read(0, buffer, 0, SIZE);
+      region.write(second - 4, buffer, second, 8);
+
+      byte[] read = Files.readAllBytes(two.resolve("stripe/file"));
+      assertThat(Arrays.copyOfRange(read, second - 4, second + 4)).containsExactly(42, 0, 0, 0, 0, 0, 0, 0);
+      assertThatThrownBy(() -> RegionHeap.open(region, "test")).hasMessageContaining("several parts");
+    }
   }
 }

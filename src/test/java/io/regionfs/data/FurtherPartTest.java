@@ -18,9 +18,11 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import java.util.Map;
 
 /** A file for which none of three hosts has room. Each has 10 MiB left. */
 @Timeout(120)
@@ -136,23 +138,37 @@ class FurtherPartTest {
   }
 
   @Test
-  void writersOfHolesLoseNothing() {
+  void bytesBehindTheFullPlaceGoAlong() {
     atOne.truncate(14 * MIB);
     ones.write(atOne, 13 * MIB, block(13));
-    CompletableFuture<Void> even =
-        CompletableFuture.runAsync(
-            () -> {
-              for (int i = 0; i < 8; i++) {
-                ones.write(atOne, (long) i * MIB, block(i));
-              }
-            });
-    others.write(elsewhere, 8 * MIB, block(8));
-    even.join();
-    for (int i = 9; i < 13; i++) {
+    for (int i = 0; i < 13; i++) {
       others.write(elsewhere, (long) i * MIB, block(i));
     }
 
     assertBlocks(ones, atOne, 14);
+  }
+
+  @Test
+  void hostsThatAppendAtOnceLoseNothing() {
+    int length = 100_000;
+    Map<Long, Integer> appended = new ConcurrentHashMap<>();
+    CompletableFuture<Void> home =
+        CompletableFuture.runAsync(
+            () -> {
+              for (int i = 0; i < 120; i++) {
+                appended.put(ones.append(atOne, RegionBytes.pattern(length, i)), i);
+              }
+            });
+    for (int i = 120; i < 240; i++) {
+      appended.put(others.append(elsewhere, RegionBytes.pattern(length, i)), i);
+    }
+    home.join();
+
+    assertThat(atOne.stat().size()).isEqualTo(240L * length);
+    assertThat(appended).hasSize(240);
+    appended.forEach(
+        (offset, i) ->
+            assertThat(Arrays.mismatch(others.read(elsewhere, offset, length), RegionBytes.pattern(length, i))).isEqualTo(-1));
   }
 
   @Test
@@ -180,6 +196,18 @@ class FurtherPartTest {
     appendBlocks(10, 11);
 
     assertBlocks(ones, atOne, 11);
+  }
+
+  /** Takes the ten seconds that others wait for the host that has fenced the file. */
+  @Test
+  void aFenceOfAHostThatHasDiedIsUndone() {
+    appendBlocks(0, 1);
+    var unused = fourth.fence(INODE, ONE, layout().version() + 1);
+
+    assertBlocks(ones, atOne, 1);
+
+    appendBlocks(1, 2);
+    assertThat(layout().parts()).hasSize(1);
   }
 
   @Test

@@ -190,6 +190,18 @@ class MultipartRegionTest {
     }
   }
 
+  @Test
+  void aReadOrAnOverwriteAsksOnlyItsOwnPart() {
+    byte[] data = RegionBytes.pattern(100, 2);
+    others.write(elsewhere, 0, RegionBytes.pattern(3 * STRIPE, 1));
+    assertThat(others.read(elsewhere, 0, 3 * STRIPE)).hasSize(3 * STRIPE);
+
+    for (long offset : new long[] {0, STRIPE, 2 * STRIPE}) {
+      assertThat(dying.survives(1, () -> others.write(elsewhere, offset, data))).isTrue();
+      assertThat(dying.survives(1, () -> others.read(elsewhere, offset, 100))).isTrue();
+    }
+  }
+
   /** A change of the size that the fourth host makes, and what the file is after it. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Change(String name, Runnable action, byte[] after) {}

@@ -15,6 +15,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import io.regionfs.model.Layout;
+import io.regionfs.model.ReplicaSet;
 
 /** The attribute {@code regionfs.home} of directories. */
 class PlacementTest {
@@ -124,6 +126,21 @@ class PlacementTest {
       one.setXattr(directory, bytes("regionfs.replicas"), bytes("3"), 0, Files.CALLER);
       assertThat(wantedOfNew(safe, directory)).isEqualTo(3);
     }
+  }
+
+  @Test
+  void copiesGoBeforeStripesIfHostsAreFew() {
+    one.setXattr(directory, bytes("regionfs.stripe"), bytes("4"), 0, Files.CALLER);
+    InodeId striped = one.makeFile(directory, Name.of("striped"), 0644, Files.CALLER).inode();
+    byte[] replicas = bytes("regionfs.replicas");
+    assertThat(refusal(() -> one.setXattr(striped, replicas, bytes("2"), 0, Files.CALLER)))
+        .contains(Errno.EINVAL);
+
+    one.setXattr(directory, replicas, bytes("2"), 0, Files.CALLER);
+    Layout few = one.makeFile(directory, Name.of("few"), 0644, Files.CALLER).layout();
+    assertThat(few.parts()).map(ReplicaSet::wanted).containsExactly(2);
+
+    
   }
 
   private int wantedOfNew(RegionFileSystem node, InodeId in) {

@@ -80,6 +80,18 @@ class LayoutCommandsTest {
         Tree.creation(ROOT, name, FileType.FILE_TYPE_FILE).setLayout(Messages.layout(layout)));
   }
 
+  @Test
+  void stripesGetCopiesUnlessAnOldNodeLives() {
+    tree.setXattr(ROOT, Metadata.REPLICAS, Tree.bytes("2"), 0);
+    Layout striped = Layout.striped(4096, List.of(A, B));
+    file = inode(create("both", striped));
+    assertThat(layout().parts()).map(ReplicaSet::wanted).containsExactly(2, 2);
+
+    join(5, false);
+    file = inode(create("copies", striped));
+    assertThat(layout().parts()).map(ReplicaSet::wanted).containsExactly(2);
+  }
+
   private void migrate(NodeId from, NodeId to) {
     inode(change(to, part -> part.withSyncing(to)));
     inode(change(from, part -> part.withInSync(to)));
