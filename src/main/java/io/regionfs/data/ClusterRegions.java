@@ -10,6 +10,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.model.StaleLayoutException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -197,6 +198,11 @@ public final class ClusterRegions implements Regions {
   @Override
   public boolean hasRoom() {
     return local.hasRoom();
+  }
+
+  @Override
+  public @Nullable Duration timeout() {
+    return remote.timeout();
   }
 
   /** Returns registered memory, which local and remote regions accept. */

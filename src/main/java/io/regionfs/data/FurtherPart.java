@@ -152,7 +152,7 @@ final class FurtherPart {
       part.truncate(0);
       RegionCopy copy = new RegionCopy(file, part, buffer);
       for (Range range : tail) {
- copy.copyAll(range.from, range.to);
+        copy.copyAll(range.from, range.to);
       }
       regions.changeLayout(inode, layout.withComponent(start, List.of(target)));
     }

@@ -7,8 +7,10 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The regions of the cluster as one node reaches them, whether their home is this host or another.
@@ -146,6 +148,11 @@ public interface Regions extends AutoCloseable {
    */
   static boolean hasRoom(long lentBytes, long usedBytes) {
     return lentBytes - usedBytes > lentBytes / 16;
+  }
+
+  /** How long an operation waits for other hosts; null: as long as they are alive. */
+  default @Nullable Duration timeout() {
+    return null;
   }
 
   /** A buffer for {@link Region#read} and {@link Region#write}. */

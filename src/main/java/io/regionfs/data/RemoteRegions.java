@@ -253,6 +253,11 @@ public final class RemoteRegions implements Regions {
     }
   }
 
+  @Override
+  public @Nullable Duration timeout() {
+    return homes.options().giveUpAfter();
+  }
+
   /** What this object has transferred. */
   public RemoteTraffic traffic() {
     return homes.traffic();

@@ -7,6 +7,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
+import java.time.Duration;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,7 @@ final class Retry {
   /** How long another host may take from fencing a file to changing its layout. */
   private static final long CHANGE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+  private static final long WARNING_NANOS = TimeUnit.SECONDS.toNanos(5);
   private static final int FAIL_OVER_PAUSE_MILLIS = 50;
   private static final int BUSY_PAUSE_MILLIS = 8;
 
@@ -42,6 +44,7 @@ final class Retry {
   private final boolean used;
   private final long start = System.nanoTime();
   private int refusals;
+  private boolean warned;
 
   /**
    * @param used whether an operation on the file has succeeded before
@@ -61,6 +64,7 @@ final class Retry {
   @Nullable Layout after(PartFailure failed, Layout known) {
     FsException failure = failed.failure();
     if (failure.errno() == Errno.EAGAIN) {
+      checkPatience(failure);
       pause(ThreadLocalRandom.current().nextInt(1, BUSY_PAUSE_MILLIS), failure);
       return null;
     }
@@ -87,6 +91,18 @@ final class Retry {
     return now;
   }
 
+  /** ETIMEDOUT after the mount's timeout. Without one, a long wait is logged. */
+  private void checkPatience(FsException why) {
+    Duration timeout = hosts.timeout();
+    if (timeout != null && isLaterThan(timeout.toNanos())) {
+      throw new FsException(Errno.ETIMEDOUT, "file " + inode + " is busy: " + why.detail(), why);
+    }
+    if (!warned && isLaterThan(WARNING_NANOS)) {
+      warned = true;
+      LOG.warn("Still waiting for file {}: {}", inode, why.detail());
+    }
+  }
+
   /**
    * If the service lacks the version, a {@link FurtherPart} is being added, or its host has died.
    */
@@ -95,6 +111,7 @@ final class Retry {
     try {
       Layout now = metadata.attributes(inode).layout();
       while (now.version() < version) {
+        checkPatience(failure);
         pause(BUSY_PAUSE_MILLIS, failure);
         now =
             System.nanoTime() - since > CHANGE_NANOS

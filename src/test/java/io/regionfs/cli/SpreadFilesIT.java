@@ -109,8 +109,10 @@ class SpreadFilesIT {
       region.write(second - 4, buffer, second, 8);
 
       byte[] read = Files.readAllBytes(two.resolve("stripe/file"));
-      assertThat(Arrays.copyOfRange(read, second - 4, second + 4)).containsExactly(42, 0, 0, 0, 0, 0, 0, 0);
-      assertThatThrownBy(() -> RegionHeap.open(region, "test")).hasMessageContaining("several parts");
+      assertThat(Arrays.copyOfRange(read, second - 4, second + 4))
+          .containsExactly(42, 0, 0, 0, 0, 0, 0, 0);
+      assertThatThrownBy(() -> RegionHeap.open(region, "test"))
+          .hasMessageContaining("several parts");
     }
   }
 }

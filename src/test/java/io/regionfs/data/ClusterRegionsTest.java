@@ -12,8 +12,10 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -24,6 +26,7 @@ final class ClusterRegionsTest {
   private static final NodeId HOME = new NodeId(7);
   private static final RegionStat STAT = new RegionStat(5, 4096, Instant.EPOCH, Instant.EPOCH);
 
+  private @Nullable Duration timeout;
   private final AtomicInteger refusals = new AtomicInteger(2);
 
   private final Region found = fake(Region.class, (proxy, method, arguments) -> null);
@@ -33,6 +36,9 @@ final class ClusterRegionsTest {
           fake(
               Regions.class,
               (proxy, method, arguments) -> {
+                if (method.getName().equals("timeout")) {
+                  return timeout;
+                }
                 if (refusals.getAndDecrement() > 0) {
                   throw new FsException(Errno.EAGAIN, "this host is becoming the home");
                 }
@@ -54,6 +60,15 @@ final class ClusterRegionsTest {
       region.truncate(0);
     }
     assertThat(refusals).hasNegativeValue();
+  }
+
+  @Test
+  void waitingEndsWithTheTimeout() {
+    refusals.set(Integer.MAX_VALUE);
+    timeout = Duration.ofMillis(20);
+
+    assertThatThrownBy(() -> regions.stat(INODE, HOME))
+        .hasMessageContainingAll("ETIMEDOUT", "becoming the home");
   }
 
   @Test

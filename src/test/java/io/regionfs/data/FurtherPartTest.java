@@ -17,12 +17,12 @@ import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import java.util.Map;
 
 /** A file for which none of three hosts has room. Each has 10 MiB left. */
 @Timeout(120)
@@ -168,7 +168,10 @@ class FurtherPartTest {
     assertThat(appended).hasSize(240);
     appended.forEach(
         (offset, i) ->
-            assertThat(Arrays.mismatch(others.read(elsewhere, offset, length), RegionBytes.pattern(length, i))).isEqualTo(-1));
+            assertThat(
+                    Arrays.mismatch(
+                        others.read(elsewhere, offset, length), RegionBytes.pattern(length, i)))
+                .isEqualTo(-1));
   }
 
   @Test

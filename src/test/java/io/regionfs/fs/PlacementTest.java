@@ -6,8 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.rpc.local.LocalTransport;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -15,8 +17,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import io.regionfs.model.Layout;
-import io.regionfs.model.ReplicaSet;
 
 /** The attribute {@code regionfs.home} of directories. */
 class PlacementTest {
@@ -139,8 +139,6 @@ class PlacementTest {
     one.setXattr(directory, replicas, bytes("2"), 0, Files.CALLER);
     Layout few = one.makeFile(directory, Name.of("few"), 0644, Files.CALLER).layout();
     assertThat(few.parts()).map(ReplicaSet::wanted).containsExactly(2);
-
-    
   }
 
   private int wantedOfNew(RegionFileSystem node, InodeId in) {
