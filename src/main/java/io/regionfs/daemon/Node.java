@@ -59,6 +59,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
@@ -94,6 +95,7 @@ public final class Node implements ServingProcess {
   private String lostMemory = "";
   private String openPorts = "";
   private @Nullable EmbeddedMetadata embedded;
+  private @Nullable Core core;
   private @Nullable FuseMount mount;
   private @Nullable Checkpointer checkpointer;
 
@@ -114,10 +116,20 @@ public final class Node implements ServingProcess {
    * @throws IOException or CommandException or FsException with a message for the user
    */
   public static Node start(NodeOptions options) throws IOException, InterruptedException {
+    return start(options, true);
+  }
+
+  /** Starts a node whose files are used by {@link #core}. It has no control socket either. */
+  static Node startWithoutMount(NodeOptions options) throws IOException, InterruptedException {
+    return start(options, false);
+  }
+
+  private static Node start(NodeOptions options, boolean mounts)
+      throws IOException, InterruptedException {
     Node node = new Node(options);
     boolean started = false;
     try {
-      node.open();
+      node.open(mounts);
       started = true;
       return node;
     } finally {
@@ -127,8 +139,26 @@ public final class Node implements ServingProcess {
     }
   }
 
+  /** The parts of a node below its mount. */
+  record Core(
+      Session session,
+      Ports ports,
+      LentMemory lent,
+      RemoteRegions remote,
+      RegionFileSystem fileSystem) {
+    /** Takes up the files that an earlier process of the node had exported or open. */
+    private void resume() {
+      fileSystem.resumeExports();
+      fileSystem.resumeOpens(lent.stillUsed());
+    }
+  }
+
+  Core core() {
+    return Objects.requireNonNull(core);
+  }
+
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
-  private void open() throws IOException, InterruptedException {
+  private void open(boolean mounts) throws IOException, InterruptedException {
     RunningMounts running =
         new RunningMounts(Directories.makePrivate(Directories.ofThisProcess().runtime()));
     refuseIfMounted(running);
@@ -151,6 +181,11 @@ public final class Node implements ServingProcess {
     Home home = openHome(session, impatient, ports, directory, state);
     lifetimes.add("membership", session);
     RegionFileSystem fileSystem = openFiles(session, home, directory);
+    core = new Core(session, ports, home.lent, home.remote, fileSystem);
+    if (!mounts) {
+      core.resume();
+      return;
+    }
     FuseMount mounted = mount(session, fileSystem, home.lent);
 
     RunningMounts.Entry entry = entry(running, directory);
@@ -326,8 +361,7 @@ public final class Node implements ServingProcess {
     unmountIfReplaced(mounted);
     session.limitLastCalls();
     lifetimes.add("last allowances", () -> lent.giveUpAfter(Session.LAST_CALLS));
-    fileSystem.resumeExports();
-    fileSystem.resumeOpens(lent.stillUsed());
+    core().resume();
     return mounted;
   }
 

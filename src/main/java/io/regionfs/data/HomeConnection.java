@@ -6,5 +6,7 @@ import io.regionfs.verbs.Connection;
 /**
  * A connection to a home, with a client to call it. When the connection is closed, all slots and
  * exposures that the home gave out over it count as invalid.
+ *
+ * @param knowsLayouts as in {@link io.regionfs.meta.ClusterNode}
  */
-record HomeConnection(Connection connection, RpcClient client) {}
+record HomeConnection(Connection connection, RpcClient client, boolean knowsLayouts) {}

@@ -90,7 +90,9 @@ final class HomeConnector implements AutoCloseable {
       client = calls;
       clientAddress = node.rpc();
     }
-    HomeConnection made = new HomeConnection(fabric.connect(node.data(), options.attempt()), calls);
+    HomeConnection made =
+        new HomeConnection(
+            fabric.connect(node.data(), options.attempt()), calls, node.knowsLayouts());
     current = made;
     return made;
   }

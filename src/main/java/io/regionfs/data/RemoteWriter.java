@@ -299,16 +299,16 @@ final class RemoteWriter {
     if (offset <= Slot.sizeOf(word)) {
       return word;
     }
-    HomeReply unused = transfer.call(extension(offset), offset - Slot.sizeOf(word));
+    HomeReply unused = transfer.call(extension(transfer, offset), offset - Slot.sizeOf(word));
     return transfer.refresh();
   }
 
   /**
-   * All homes know how to extend a striped file. An older one would shorten another file that has
-   * grown meanwhile, so its last byte is allocated instead.
+   * A home that knows layouts, or has a striped file, can extend it. An older one would shorten a
+   * file that has grown meanwhile, so its last byte is allocated instead.
    */
-  private HomeCall.Builder extension(long size) {
-    if (pieceBytes != 0) {
+  private HomeCall.Builder extension(Transfer transfer, long size) {
+    if (pieceBytes != 0 || transfer.region().link().knowsLayouts()) {
       return HomeCall.newBuilder().setTruncate(Truncate.newBuilder().setSize(size).setExtend(true));
     }
     return HomeCall.newBuilder()

@@ -254,6 +254,13 @@ final class Resync {
           copy.awaitMemory();
           one.truncate(size);
           var unused = one.finalStat();
+          region
+              .shape()
+              .reservedBeyondSize()
+              .forEach(
+                  0,
+                  Long.MAX_VALUE,
+                  (from, to) -> one.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, from, to - from));
           one.setModified(region.slot().stat().mtime());
         });
     if (primary.copies().contains(copy)) {

@@ -165,7 +165,11 @@ public final class LocalRegion implements Region {
 
   @Override
   public void reserve(long offset, long length) {
-    allocating(() -> region.reserve(offset, length));
+    if (region.changes().areOrdered()) {
+      allocate(FallocateMode.ALLOCATE_KEEP_SIZE, offset, length); // also at the backups
+    } else {
+      allocating(() -> region.reserve(offset, length));
+    }
   }
 
   private static MemoryBytes.Source from(TransferBuffer source, int position, int length) {

@@ -31,6 +31,20 @@ public final class RegionShape {
     return keepBeyondSize;
   }
 
+  /** The memory that a program has reserved beyond the size. */
+  public ExtentSet reservedBeyondSize() {
+    ExtentSet reserved = new ExtentSet();
+    lock.shared();
+    try {
+      if (keepBeyondSize) {
+        memory.extents().forEach(Pages.up(slot.size()), Long.MAX_VALUE, reserved::add);
+      }
+      return reserved;
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
   /**
    * Whether the bytes between the size and {@code end} are zeros. The caller holds the shared or
    * the exclusive lock.
@@ -137,8 +151,8 @@ public final class RegionShape {
           memory.free(offset, end);
         }
         case ZERO_RANGE, ZERO_RANGE_KEEP_SIZE -> {
+          memory.allocate(offset, end); // first, because it can fail
           memory.bytes().zero(offset, end);
-          memory.allocate(offset, end);
         }
         case ALLOCATE, ALLOCATE_KEEP_SIZE -> memory.allocate(offset, end);
       }

@@ -1,0 +1,263 @@
+package io.regionfs.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.admin.FileMessages;
+import io.regionfs.admin.MoveMessages;
+import io.regionfs.auth.ClusterSecret;
+import io.regionfs.client.Lifetimes;
+import io.regionfs.client.Transports;
+import io.regionfs.daemon.options.HugePageUse;
+import io.regionfs.daemon.options.MountFlags;
+import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.fs.FileSystem;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.metaserver.ClockedService;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.store.LentStatus;
+import io.regionfs.testing.TimedOut;
+import io.regionfs.verbs.disni.FabricRequest;
+import io.regionfs.verbs.disni.FabricSelection;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Nodes without mounts and their metadata service, in this process and on the software device. It
+ * has a loopback address of its own, so a node that starts again finds its ports free.
+ */
+@SuppressWarnings("MustBeClosedChecker") // closed in close()
+final class InProcessCluster implements AutoCloseable {
+  private static final Duration DEADLINE = Duration.ofSeconds(20);
+  private static final Duration PAUSE = Duration.ofMillis(10);
+  private static final int FIRST_PORT = 17470;
+
+  private final Lifetimes lifetimes = new Lifetimes();
+  private final List<Host> hosts = new ArrayList<>();
+  private final InetAddress address = ownAddress();
+  private final Transports transports;
+  private final ClockedService service;
+  private final MetadataClient metadata;
+
+  InProcessCluster() throws IOException {
+    ClusterSecret secret = ClusterSecret.none();
+    FabricRequest soft = FabricRequest.soft();
+    FabricSelection selection = FabricSelection.choose(soft, address, soft.softDevice(secret));
+    transports = Transports.open(lifetimes, selection, secret, false, DEADLINE);
+    service =
+        lifetimes.add(
+            "service",
+            new ClockedService(transports.calls(), new InetSocketAddress(address, FIRST_PORT)));
+    metadata = transports.metadata(List.of(service.address()));
+  }
+
+  /** The last three bytes are the id of this process, which no other test has meanwhile. */
+  private static InetAddress ownAddress() throws IOException {
+    long pid = ProcessHandle.current().pid();
+    return InetAddress.getByAddress(
+        new byte[] {127, (byte) (128 | pid >> 16), (byte) (pid >> 8), (byte) pid});
+  }
+
+  /** Starts another host, with its state directory below this one. */
+  Host add(Path directory, long memoryBytes, List<String> mountOptions) throws Exception {
+    String name = "host" + hosts.size();
+    Host host =
+        new Host(
+            new NodeOptions(
+                directory.resolve(name + "-unmounted"),
+                List.of(service.address()),
+                new InetSocketAddress(address, FIRST_PORT + 2 + 2 * hosts.size()),
+                memoryBytes,
+                Path.of("/dev/shm"),
+                HugePageUse.NEVER,
+                directory.resolve(name),
+                null,
+                name,
+                FabricRequest.soft(),
+                null,
+                null,
+                null,
+                MountFlags.parse(mountOptions)));
+    hosts.add(host);
+    lifetimes.add(name, host::discard);
+    host.start();
+    return host;
+  }
+
+  List<Host> running() {
+    return hosts.stream().filter(host -> host.node != null).toList();
+  }
+
+  Host host(NodeId id) {
+    return hosts.stream().filter(host -> host.id.equals(id)).findFirst().orElseThrow();
+  }
+
+  /** A client that is no node, and has no cache. */
+  MetadataClient metadata() {
+    return metadata;
+  }
+
+  void advanceClock(Duration most) {
+    service.advance(most);
+  }
+
+  /** Lets time pass until the assertions hold. */
+  void eventually(Runnable assertions) throws InterruptedException {
+    long start = System.nanoTime();
+    while (true) {
+      try {
+        assertions.run();
+        return;
+      } catch (AssertionError e) {
+        if (System.nanoTime() - start > DEADLINE.toNanos()) {
+          throw new TimedOut("still, after " + DEADLINE.toSeconds() + " s: " + e.getMessage());
+        }
+      }
+      service.advance(ClockedService.LEASE);
+      Thread.sleep(PAUSE.toMillis());
+    }
+  }
+
+  /** Ends the lease of a host that has ended, and waits until the others know it. */
+  void endLease(Host ended) throws InterruptedException {
+    eventually(() -> assertThat(metadata.node(ended.id).alive()).isFalse());
+    awaitKnown(ended, false);
+  }
+
+  private void awaitKnown(Host host, boolean alive) throws InterruptedException {
+    for (Host other : running()) {
+      eventually(() -> assertThat(other.metadata().isAlive(host.id)).isEqualTo(alive));
+    }
+  }
+
+  QuotaControl quotas() {
+    return new QuotaControl(metadata, transports.calls(), "/");
+  }
+
+  /** As {@code regionfs move}. Returns why the bytes did not move, or an empty text. */
+  String move(InodeId file, Host from, Host to) throws InterruptedException {
+    MoveControl control = new MoveControl(metadata, transports.calls(), () -> 0);
+    long ticket = ThreadLocalRandom.current().nextLong();
+    long begun = 0;
+    while (true) {
+      var move = new MoveMessages.Move(file.value(), ticket, to.name(), from.id.value(), begun);
+      MoveMessages.Report report =
+          control.move(new MoveMessages.Moves(List.of(move))).files().get(0);
+      if (report.finished()) {
+        return report.skipped() == null ? report.error() : report.skipped().name();
+      }
+      begun = report.from();
+      Thread.sleep(2);
+    }
+  }
+
+  /** As {@code regionfs check}: how many backups of the file differ from their primary. */
+  long differentBackups(InodeId file) {
+    RegionReporter reporter = new RegionReporter(metadata, transports.calls(), NodeId.NONE, "");
+    long different = 0;
+    long on = 0;
+    do {
+      FileMessages.Compared compared =
+          reporter.checkCopies(new FileMessages.Compare(file.value(), on));
+      different += compared.different();
+      on = compared.on();
+    } while (on != 0);
+    return different;
+  }
+
+  @Override
+  public void close() {
+    lifetimes.close();
+  }
+
+  /** A host, whose node runs or has ended. */
+  final class Host {
+    private final NodeOptions options;
+    private @Nullable Node node;
+    private NodeId id = NodeId.NONE;
+
+    private Host(NodeOptions options) {
+      this.options = options;
+    }
+
+    String name() {
+      return Objects.requireNonNull(options.name());
+    }
+
+    NodeId id() {
+      return id;
+    }
+
+    private Node.Core core() {
+      return Objects.requireNonNull(node).core();
+    }
+
+    FileSystem files() {
+      return core().fileSystem();
+    }
+
+    MetadataClient metadata() {
+      return core().session().metadata();
+    }
+
+    LentStatus memory() {
+      return core().lent().status();
+    }
+
+    void start() throws IOException, InterruptedException {
+      Files.createDirectories(options.stateDirectory());
+      node = Node.startWithoutMount(options);
+      id = core().session().node();
+      awaitKnown(this, true);
+    }
+
+    /** Ends the node in order, as an unmount does. */
+    void stop() {
+      Objects.requireNonNull(node).close();
+      node = null;
+      service.ended(id);
+    }
+
+    /** Cuts the node off before it ends, so nobody hears what it has not sent yet. */
+    void kill() {
+      Node.Core core = core();
+      core.session().metadata().giveUpAfter(Duration.ZERO);
+      core.lent().giveUpAfter(Duration.ZERO);
+      core.session().transports().calls().close();
+      core.ports().close();
+      core.session().metadata().close();
+      core.remote().close();
+      stop();
+    }
+
+    /** What a loss of power does to a host whose node has ended. */
+    void loseMemory() throws IOException {
+      Path base = LentDirectory.base(options);
+      if (Files.exists(base)) {
+        assertThat(LentDirectory.remove(base)).isEmpty();
+      }
+    }
+
+    private void discard() throws IOException {
+      if (node != null) {
+        kill();
+      }
+      loseMemory();
+    }
+
+    @Override
+    public String toString() {
+      return name();
+    }
+  }
+}
