@@ -4,6 +4,7 @@ import io.regionfs.delegation.OwnRegions;
 import io.regionfs.model.InodeId;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
+import io.regionfs.store.Role;
 import java.util.OptionalLong;
 
 /** The memory that this host lends, for its delegated directories. */
@@ -16,6 +17,11 @@ record DelegatedRegions(LentMemory lent) implements OwnRegions {
   @Override
   public OptionalLong allocatedBytes(InodeId file) {
     LentRegion region = lent.findOrNull(file);
-    return region == null ? OptionalLong.empty() : OptionalLong.of(region.stat().allocatedBytes());
+    if (region == null) {
+      return OptionalLong.empty();
+    }
+    // A region with backups refuses everything until the service has said whose it is.
+    boolean refuses = region.role().is(Role.UNDECIDED);
+    return OptionalLong.of((refuses ? region.slot().stat() : region.stat()).allocatedBytes());
   }
 }

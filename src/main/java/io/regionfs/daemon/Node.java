@@ -33,6 +33,7 @@ import io.regionfs.fs.FsOptions;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fuse.FuseMount;
 import io.regionfs.meta.AllowanceService;
+import io.regionfs.meta.JournalBackups;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Errno;
@@ -45,6 +46,8 @@ import io.regionfs.monitor.WebPage;
 import io.regionfs.posix.Processes;
 import io.regionfs.proto.Origin;
 import io.regionfs.replication.FileHomes;
+import io.regionfs.replication.HeldJournals;
+import io.regionfs.replication.JournalSessions;
 import io.regionfs.replication.Replicator;
 import io.regionfs.rpc.darpc.DarpcTransport;
 import io.regionfs.store.LentMemory;
@@ -264,6 +267,7 @@ public final class Node implements ServingProcess {
   private record Home(
       LentMemory lent,
       Replicator replicator,
+      JournalBackups journalBackups,
       HomeHandler calls,
       RemoteRegions remote,
       Regions regions,
@@ -293,8 +297,20 @@ public final class Node implements ServingProcess {
             LentMemory.open(
                 directory.options(), fabric, ports.memory().address(), remote::newBuffer));
     lifetimes.add("fate of the memory", () -> settle(directory, lent, state));
-    List<Path> journal = journal(directory);
-    sendOldChanges(metadata, joined, journal, lent);
+    RemoteRegions copies =
+        lifetimes.add(
+            "regions of copies",
+            new RemoteRegions(
+                metadata, fabric, transport, new RemoteOptions(COPY_TIMEOUT, COPY_TIMEOUT)));
+    HeldJournals journals =
+        lifetimes.add(
+            "held journals",
+            new HeldJournals(
+                lent,
+                fabric,
+                directory.options().directory(),
+                new JournalsAtService(metadata, joined.node())));
+    sendOldChanges(metadata, joined, journal(directory), lent, copies);
     RemoteRegions copied =
         lifetimes.add(
             "regions to copy from",
@@ -303,12 +319,9 @@ public final class Node implements ServingProcess {
     AllowanceService quotas = impatient.allowances(joined.node(), metadata);
     lent.limitBy(quotas, options.flags().timeout());
     FileHomes homes = new FileHomesAtService(metadata, joined);
-    RemoteRegions copies =
-        lifetimes.add(
-            "regions of copies",
-            new RemoteRegions(
-                metadata, fabric, transport, new RemoteOptions(COPY_TIMEOUT, COPY_TIMEOUT)));
-    Replicator replicator = lifetimes.add("copies", new Replicator(lent, copies, homes));
+    Replicator replicator = lifetimes.add("copies", new Replicator(lent, copies, homes, journals));
+    JournalSessions backups =
+        lifetimes.add("backups of the journal", new JournalSessions(lent, replicator, copies));
     HomeHandler home =
         lifetimes.add("home calls", new HomeHandler(lent, copied, replicator, leases));
     dispatcher.connectHome(home);
@@ -317,6 +330,7 @@ public final class Node implements ServingProcess {
     return new Home(
         lent,
         replicator,
+        backups,
         home,
         remote,
         new ClusterRegions(joined.node(), lent, remote, metadata),
@@ -326,9 +340,8 @@ public final class Node implements ServingProcess {
   /** Opens the filesystem, and begins to renew the lease. */
   private RegionFileSystem openFiles(Session session, Home home, LentDirectory directory)
       throws IOException {
-    // The service has to know a file that has copies.
-    if (!options.flags().dirsync() && !readOnlyHost() && options.flags().replicas() == 1) {
-      delegate(session.metadata(), session.node(), journal(directory), home.lent);
+    if (!options.flags().dirsync() && !readOnlyHost()) {
+      delegate(session.metadata(), session.node(), journal(directory), home);
     }
     Fabric fabric = session.transports().fabric();
     RegionFileSystem fileSystem =
@@ -378,11 +391,19 @@ public final class Node implements ServingProcess {
 
   /** Sends what an earlier process of this node did in its directories and could not report. */
   private void sendOldChanges(
-      MetadataClient metadata, Membership joined, List<Path> journal, LentMemory lent)
+      MetadataClient metadata,
+      Membership joined,
+      List<Path> journal,
+      LentMemory lent,
+      RemoteRegions others)
       throws IOException {
     if (!readOnlyHost()) {
       if (JournalReplay.run(
-          metadata.delegationService(), joined.node(), journal, new DelegatedRegions(lent))) {
+          metadata.delegationService(),
+          joined.node(),
+          journal,
+          new DelegatedRegions(lent),
+          hosts -> JournalSessions.askToSend(others, joined.node(), hosts))) {
         joined.joinAgain();
       }
     } else if (JournalReplay.isAnyLeft(journal)) {
@@ -394,7 +415,7 @@ public final class Node implements ServingProcess {
 
   /** Lets the metadata service delegate directories to this node. */
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes it
-  private void delegate(MetadataClient metadata, NodeId self, List<Path> journal, LentMemory lent)
+  private void delegate(MetadataClient metadata, NodeId self, List<Path> journal, Home home)
       throws IOException {
     LocalDirectories directories =
         lifetimes.add(
@@ -404,7 +425,8 @@ public final class Node implements ServingProcess {
                 self,
                 journal,
                 options.flags().timeout(),
-                new DelegatedRegions(lent)));
+                new DelegatedRegions(home.lent),
+                home.journalBackups));
     directories.start();
     metadata.delegate(directories);
   }

@@ -140,6 +140,11 @@ final class Homes implements AutoCloseable {
     }
   }
 
+  /** Closes a connection on which a transfer has failed. */
+  void drop(NodeId home, HomeConnection link) {
+    peer(home).drop(link);
+  }
+
   private HomeConnector peer(NodeId home) {
     HomeConnector peer = peers.get(home);
     return peer != null

@@ -16,6 +16,7 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Ping;
+import io.regionfs.proto.Staged;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.rpc.RpcTransport;
@@ -256,6 +257,27 @@ public final class RemoteRegions implements Regions {
   @Override
   public @Nullable Duration timeout() {
     return homes.options().giveUpAfter();
+  }
+
+  /** Repeats a call until a host answers it. */
+  public HomeReply ask(NodeId host, HomeCall call) {
+    return caller.untilAnswered(host, call, homes.options().attempt());
+  }
+
+  /**
+   * Opens a ring at another host. The caller closes it.
+   *
+   * @param open is answered with the ring's memory, also if it is repeated
+   */
+  @SuppressWarnings("MustBeClosedChecker") // the buffer closes with the ring
+  public RemoteRing openRing(NodeId host, HomeCall open, int bytes) {
+    return homes.untilDone(
+        host,
+        link -> {
+          Staged place = caller.once(link, open, homes.options().attempt()).getStaged();
+          MappedBuffer buffer = MappedBuffer.make(fabric, RemoteRing.BUFFER_BYTES);
+          return new RemoteRing(homes, host, link, place, bytes, buffer);
+        });
   }
 
   /** What this object has transferred. */

@@ -5,6 +5,7 @@ import io.regionfs.data.Regions;
 import io.regionfs.data.WriteLeases;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
@@ -52,6 +53,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private final DataCalls calls;
   private final ReplicationCalls replicationCalls;
   private final AdminCalls adminCalls;
+  private final @Nullable Replicator replicator;
   private final CallDeduplicator answered = new CallDeduplicator(ANSWERS_KEPT);
   private final Map<HomeCall.CallCase, LongAdder> counts = new EnumMap<>(HomeCall.CallCase.class);
   private final ThreadPoolExecutor executor = threads("home-call");
@@ -85,6 +87,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           }
           return replicator;
         };
+    this.replicator = replicator;
     calls = new DataCalls(memory, others, leases);
     replicationCalls = new ReplicationCalls(memory, replication);
     adminCalls = new AdminCalls(memory, replication);
@@ -145,6 +148,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       case RECALL_WRITE_LEASE -> recalls;
       case COPY_FROM_HOME, KEEP_COPIES, CHECK_COPIES, REPLACE_LOST -> copier;
       case HAND_OVER -> moves;
+      case JOURNAL -> call.getJournal().hasSendAll() ? copier : executor;
       default -> mayWaitForCopies(call) ? copier : executor;
     };
   }
@@ -176,6 +180,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       if (access != Access.REMOTE_WRITE && !isReading(call)) {
         throw new FsException(Errno.EROFS, "the calling host is a read-only host");
       }
+      catchUp(call);
       if (AdminCalls.answers(call)) {
         return adminCalls.answer(call);
       }
@@ -189,6 +194,21 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       LOG.error("{} of region {} failed", call.getCallCase(), call.getInode(), e);
       return HomeReplies.failure(
           new FsException(Errno.EIO, "the home failed; its log says why", e));
+    }
+  }
+
+  /** Changes of a backup may wait in a journal. They come before any call that could miss them. */
+  private void catchUp(HomeCall call) {
+    if (replicator == null) {
+      return;
+    }
+    if (call.hasFindMissing()
+        || call.hasMakeCopy()
+        || call.hasDropCopy()
+        || call.hasTakeNoFiles()) {
+      replicator.catchUp();
+    } else if (call.getCopy() != 0) {
+      replicator.catchUp(new InodeId(call.getInode()));
     }
   }
 

@@ -25,7 +25,8 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
           FIND_MISSING,
           REPORT_LOST,
           REPLACE_LOST,
-          HAND_OVER ->
+          HAND_OVER,
+          JOURNAL ->
           true;
       default -> false;
     };
@@ -54,6 +55,9 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
       case REPORT_LOST ->
           replication.get().lostAt(new NodeId(call.getSender()), inodes(call.getReportLost()));
       case REPLACE_LOST -> memory.replaceLost(inode, NodeId.NONE);
+      case JOURNAL -> {
+        return Reply.newBuilder().setHome(replication.get().journal(call.getJournal())).build();
+      }
       case HAND_OVER -> {
         return Reply.newBuilder()
             .setHome(replication.get().migrations().handOver(inode, call.getHandOver()))

@@ -2,8 +2,10 @@ package io.regionfs.delegation;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.DelegatedDirectories.Service;
+import io.regionfs.meta.JournalBackups;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.MetadataOptions;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.Command;
@@ -53,6 +55,9 @@ final class CommandSender implements AutoCloseable {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final long CLOSE_SECONDS = 10;
 
+  /** How long the node does without backups of its journal when it has got none. */
+  private static final Duration NO_BACKUPS = Duration.ofSeconds(5);
+
   /** The directories whose commands are sent. Its methods are called with the lock held. */
   interface Directories {
     boolean isEmpty();
@@ -77,6 +82,7 @@ final class CommandSender implements AutoCloseable {
   private final @Nullable Duration patience;
   private final Directories directories;
   private final CommandJournal journal;
+  private final ReplicatedJournal replicated;
   private final AllowanceLedger ledger = new AllowanceLedger();
 
   /** Signalled when there is something to send. */
@@ -153,13 +159,15 @@ final class CommandSender implements AutoCloseable {
       int node,
       List<Path> paths,
       @Nullable Duration patience,
-      Directories directories)
+      Directories directories,
+      JournalBackups backups)
       throws IOException {
     this.service = service;
     this.node = node;
     this.patience = patience;
     this.directories = directories;
     this.journal = new CommandJournal(paths);
+    this.replicated = new ReplicatedJournal(backups, lock, NO_BACKUPS);
     this.thread = DaemonThreads.create(this::sendAll, "delegated-commands");
   }
 
@@ -266,6 +274,43 @@ final class CommandSender implements AutoCloseable {
     return queue.next() - 1;
   }
 
+  /** The backups of the journal. To be used with the lock held. */
+  ReplicatedJournal replicated() {
+    return replicated;
+  }
+
+  /** Gets backups for the journal, or finds out that there are none. Releases the lock. */
+  @GuardedBy("lock")
+  @SuppressWarnings("GuardedBy") // the number is asked for with the lock held
+  void openBackups(int needed) {
+    try {
+      replicated.open(needed, () -> queue.next());
+    } finally {
+      progressed();
+    }
+  }
+
+  /**
+   * Gives the command that was just added to the backups of the journal, if it has any. Releases
+   * the lock then.
+   *
+   * @param made as in {@link ReplicatedJournal#keep}
+   * @return false if the command must be committed before it returns
+   */
+  @GuardedBy("lock")
+  boolean replicate(Command command, @Nullable Attributes made) {
+    long id = journalId;
+    Delegated.Builder one =
+        Delegated.newBuilder().setNode(node).setJournal(id).setFirst(queue.next() - 1);
+    Operation operation = command.getOperation();
+    boolean later = mayBeLost(operation) || operation.hasRequestAllowance();
+    boolean kept = replicated.keep(one.addCommands(command).build(), made, later);
+    if (!kept && id != journalId) {
+      throw new FsException(Errno.EIO, "the directory was given to others during a change");
+    }
+    return kept;
+  }
+
   /** Returns when the service has committed the commands up to this number. */
   @GuardedBy("lock")
   void awaitCommit(long number, long start) {
@@ -346,6 +391,7 @@ final class CommandSender implements AutoCloseable {
       queue = new CommandQueue();
       journalId = newJournal();
       active = false;
+      replicated.journalEnded();
       ledger.clear();
       progress.signalAll();
     } catch (IOException e) {
@@ -363,6 +409,7 @@ final class CommandSender implements AutoCloseable {
           sendNext();
         }
       } finally {
+        replicated.journalEnded();
         lock.unlock();
       }
     } catch (InterruptedException e) {
@@ -386,6 +433,7 @@ final class CommandSender implements AutoCloseable {
     boolean asks = ledger.isDue();
     boolean idle = queue.isEmpty() && active && (closed || (!asks && restedNanos() >= REST_NANOS));
     boolean wakes = asks || (activity && !active && !directories.isEmpty());
+    wakes |= replicated.awaitsBatch();
     if (!suspended && !idle && !wakes && !isDue()) {
       long unused = work.awaitNanos(pauseNanos());
       return;
@@ -393,6 +441,7 @@ final class CommandSender implements AutoCloseable {
     Delegated.Builder batch =
         Delegated.newBuilder().setNode(node).setJournal(journalId).setIdle(idle);
     queue.batch(batch);
+    replicated.describe(batch);
     ledger.state(batch);
     active &= !idle;
     activity = false;
@@ -401,6 +450,7 @@ final class CommandSender implements AutoCloseable {
       startAgain();
     } else {
       ledger.answered(reply.getHostAllowances());
+      replicated.committed(batch, reply);
       queue.end();
       journal.committed(queue.committed());
       active = !idle;

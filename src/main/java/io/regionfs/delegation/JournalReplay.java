@@ -5,17 +5,25 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Delegated;
+import io.regionfs.proto.JournalBackupHosts;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.Reply;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Sends what an earlier process of this node has left in its journal. */
+/** Sends a journal whose process has ended: an earlier one of this node, or of another node. */
 public final class JournalReplay {
   private static final Logger LOG = LoggerFactory.getLogger(JournalReplay.class);
+
+  /** How long a node that starts waits for its backups: a little longer than their leases. */
+  private static final long BACKUP_NANOS = TimeUnit.SECONDS.toNanos(15);
 
   private JournalReplay() {}
 
@@ -23,53 +31,109 @@ public final class JournalReplay {
    * Sends the commands, returns all directories that the earlier process had, and deletes the
    * journal.
    *
+   * @param askBackups has hosts send their replicas of the journal; false if one has not answered
    * @return whether there were any commands. The node then has to join again, because they open
    *     files that nobody uses any more.
    */
-  public static boolean run(Service service, NodeId node, List<Path> journal, OwnRegions regions)
+  public static boolean run(
+      Service service,
+      NodeId node,
+      List<Path> journal,
+      OwnRegions regions,
+      Predicate<List<NodeId>> askBackups)
       throws IOException {
     List<Delegated> left = CommandJournal.read(journal);
-    int sent = 0;
     boolean refused = false;
-    while (sent < left.size()) {
-      Delegated.Builder batch = left.get(sent).toBuilder();
-      int bytes = batch.build().getSerializedSize();
-      for (sent++; sent < left.size(); sent++) {
-        Delegated next = left.get(sent);
-        bytes += next.getSerializedSize();
-        boolean follows = next.getFirst() == batch.getFirst() + batch.getCommandsCount();
-        if (!follows
-            || next.getJournal() != batch.getJournal()
-            || bytes > CommandQueue.BATCH_BYTES) {
-          break;
-        }
-        batch.addAllCommands(next.getCommandsList());
-      }
-      refused |= !send(service, batch);
+    for (Delegated.Builder batch : batches(left)) {
+      refused |= send(service, batch.setAfterBackups(true)).getErrno() != 0;
     }
-    boolean unused =
-        send(service, Delegated.newBuilder().setNode(node.value()).setAllReturned(true));
+    boolean fromBackups = returnAll(service, node, askBackups, left.isEmpty() ? BACKUP_NANOS : 0);
     if (refused) {
       new RefusedJournal(service, node.value(), regions).salvage(left);
     }
     for (Path path : journal) {
       Files.deleteIfExists(path);
     }
-    return !left.isEmpty();
+    return !left.isEmpty() || fromBackups;
   }
 
-  /** Returns false if the journal is closed. */
-  private static boolean send(Service service, Delegated.Builder batch) {
+  /**
+   * Returns all directories. The backups of the journal send it first: this host may have lost it.
+   *
+   * @return whether they had to
+   */
+  private static boolean returnAll(
+      Service service, NodeId node, Predicate<List<NodeId>> askBackups, long patienceNanos) {
+    Delegated.Builder all = Delegated.newBuilder().setNode(node.value()).setAllReturned(true);
+    long start = System.nanoTime();
+    boolean asked = false;
+    while (true) {
+      Reply reply = send(service, all.clone().setAfterBackups(true));
+      List<NodeId> hosts =
+          reply.getJournalBackups().getHostsList().stream().map(NodeId::new).toList();
+      if (hosts.isEmpty()) {
+        return asked;
+      }
+      asked = true;
+      if (askBackups.test(hosts)) {
+        break;
+      }
+      if (System.nanoTime() - start >= patienceNanos) {
+        LOG.warn(
+            "Nodes {} do not send their replica of this node's journal: going on without it",
+            hosts);
+        break;
+      }
+    }
+    Reply unused = send(service, all);
+    return true;
+  }
+
+  /**
+   * Sends the commands of another node, from the replica of its journal at this host. Then says
+   * that this host has no others under that id.
+   */
+  public static void runAsBackup(
+      Service service, NodeId self, NodeId node, long id, List<Delegated> commands) {
+    for (Delegated.Builder batch : batches(commands)) {
+      Reply unused = send(service, batch.setSentBy(self.value()));
+    }
+    Delegated.Builder end = Delegated.newBuilder().setNode(node.value()).setSentBy(self.value());
+    Reply unused = send(service, end.setBackups(JournalBackupHosts.newBuilder().setId(id)));
+  }
+
+  /** Joins single commands that follow each other. */
+  private static List<Delegated.Builder> batches(List<Delegated> commands) {
+    List<Delegated.Builder> batches = new ArrayList<>();
+    Delegated.Builder batch = null;
+    int bytes = 0;
+    for (Delegated next : commands) {
+      bytes += next.getSerializedSize();
+      if (batch != null
+          && next.getFirst() == batch.getFirst() + batch.getCommandsCount()
+          && next.getJournal() == batch.getJournal()
+          && bytes <= CommandQueue.BATCH_BYTES) {
+        batch.addAllCommands(next.getCommandsList());
+      } else {
+        batch = next.toBuilder();
+        batches.add(batch);
+        bytes = next.getSerializedSize();
+      }
+    }
+    return batches;
+  }
+
+  /** The reply is a refusal if the journal is closed. */
+  private static Reply send(Service service, Delegated.Builder batch) {
     try {
-      service.send(Operation.newBuilder().setDelegated(batch));
-      return true;
+      return service.send(Operation.newBuilder().setDelegated(batch));
     } catch (FsException e) {
       // EINVAL: a service of an older version, which delegates nothing.
       if (e.errno() != Errno.ENOENT && e.errno() != Errno.EINVAL) {
         throw e;
       }
       LOG.info("Commands of the last run were sent before, or came too late: {}", e.getMessage());
-      return false;
+      return Reply.newBuilder().setErrno(e.errno().code()).build();
     }
   }
 

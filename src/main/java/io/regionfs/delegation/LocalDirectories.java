@@ -3,10 +3,12 @@ package io.regionfs.delegation;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.DelegatedDirectories;
 import io.regionfs.meta.DelegatedQuotas;
+import io.regionfs.meta.JournalBackups;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.DelegatedNamespace;
 import io.regionfs.metaserver.state.HeapNeeds;
 import io.regionfs.metaserver.state.NamedInodes;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
@@ -52,6 +54,8 @@ import org.slf4j.LoggerFactory;
  *       queries need the lease.
  *   <li>Otherwise the directories wait for the node for minutes, so commands return at once. For a
  *       node that is away longer, see {@link RefusedJournal}.
+ *   <li>Directories with replicated files are changed only while other hosts have the journal too:
+ *       see {@link ReplicatedJournal}. Queries then need the lease.
  *   <li>A directory is returned in this order: the kernel and this node drop what they have cached
  *       and cache no more; the directory leaves {@link #names}; the service commits the commands
  *       before the return, and the return. Until then, this node sends no command of its own that
@@ -129,11 +133,13 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   private static final class Acquisition {
     private final long directory;
     private final long journal;
+    private final boolean replicated;
 
     /** Whether the directory must be returned unused. */
     private boolean spoiled;
 
-    private Acquisition(long directory, long journal) {
+    private Acquisition(long directory, long journal, boolean replicated) {
+      this.replicated = replicated;
       this.directory = directory;
       this.journal = journal;
     }
@@ -148,9 +154,10 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       NodeId node,
       List<Path> journal,
       @Nullable Duration patience,
-      OwnRegions regions)
+      OwnRegions regions,
+      JournalBackups backups)
       throws IOException {
-    this(service, node, journal, patience, regions, PAUSE, HeapLimit.ofProcess());
+    this(service, node, journal, patience, regions, backups, PAUSE, HeapLimit.ofProcess());
   }
 
   /**
@@ -163,6 +170,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       List<Path> journal,
       @Nullable Duration patience,
       OwnRegions regions,
+      JournalBackups backups,
       Duration pause,
       HeapLimit heap)
       throws IOException {
@@ -173,7 +181,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     this.node = node.value();
     this.names = new DelegatedNamespace(this.node);
     this.sender =
-        new CommandSender(service, this.node, journal, patience, new DirectoriesOfSender());
+        new CommandSender(
+            service, this.node, journal, patience, new DirectoriesOfSender(), backups);
     this.quotas = new LocalQuotas(sender, new DirectoriesOfQuotas());
   }
 
@@ -226,6 +235,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     sender.lock.lock();
     try {
       if (!sender.isClosed() && !sender.isSuspended() && hasRoom()) {
+        directory.setReplicatesJournal(sender.replicated().isAvailable());
         directory.setDelegateTo(node).setJournal(sender.journalId()).setTakesAllowances(true);
       }
     } finally {
@@ -283,7 +293,44 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
 
   @GuardedBy("sender.lock")
   private boolean covers(Operation operation) {
-    return names.covers(operation) && !quotas.needsService(operation);
+    return names.covers(operation) && !lacksBackups(operation) && !quotas.needsService(operation);
+  }
+
+  // ---- replicated files
+
+  /** Whether the mount asks for backups of a new file, and the journal can get none. */
+  @GuardedBy("sender.lock")
+  private boolean lacksBackups(Operation operation) {
+    return operation.getCreate().getReplicas() > 1 && !sender.replicated().isAvailable();
+  }
+
+  /**
+   * Does the next step until the journal has the backups that it needs, or needs none: if no other
+   * host takes it, directories with replicated files go back to the service.
+   */
+  @GuardedBy("sender.lock")
+  private void provideBackups(Operation operation, long start) {
+    ReplicatedJournal replicated = sender.replicated();
+    if (replicated.isPending()) {
+      sender.await(start);
+      return;
+    }
+    List<Long> needing = names.backups().count();
+    int needed = backupsFor(operation);
+    if (replicated.suffices(needed)) {
+      return;
+    }
+    if (replicated.isAvailable()) {
+      sender.openBackups(needed);
+    } else {
+      asking.returned(giveBack(needing), System.nanoTime());
+    }
+  }
+
+  /** How many backups the journal needs for an operation. */
+  @GuardedBy("sender.lock")
+  private int backupsFor(Operation operation) {
+    return Math.max(names.backups().ofNewFile(operation), names.backups().most());
   }
 
   // ---- existing directories
@@ -315,7 +362,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     if (quotas.needsService(operation)) {
       return due;
     }
-    for (long directory : changedBy(operation)) {
+    for (long directory : lacksBackups(operation) ? List.<Long>of() : changedBy(operation)) {
       if (!names.knows(directory) && asking.isDue(directory, now)) {
         due.add(directory);
       }
@@ -337,7 +384,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   @GuardedBy("sender.lock")
   private void acquire(long directory) {
     long start = System.nanoTime();
-    Acquisition mine = new Acquisition(directory, sender.journalId());
+    Acquisition mine =
+        new Acquisition(directory, sender.journalId(), sender.replicated().isAvailable());
     acquisition = mine;
     Acquired acquired = Acquired.getDefaultInstance();
     DelegatedPart part = null;
@@ -374,6 +422,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
             .setNode(node)
             .setJournal(asked.journal)
             .setDirectory(asked.directory)
+            .setReplicatesJournal(asked.replicated)
             .setTakesAllowances(true);
     return service.send(Operation.newBuilder().setAcquire(acquire)).getAcquired();
   }
@@ -457,7 +506,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       do {
         covered = names.covers(query);
       } while (!covered && hasAwaitedAcquisition(start));
-      if (covered && (sender.isActive() || service.isLeaseHeld())) {
+      boolean waitedFor = sender.isActive() && !sender.replicated().isCountedOn();
+      if (covered && (waitedFor || service.isLeaseHeld())) {
         return names.query(query);
       }
       while (awaitsReturn(List.of(NamedInodes.of(query)))) {
@@ -490,6 +540,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
           }
         } else if (!quotas.hasRoomFor(operation)) {
           allowed = quotas.askRoomFor(operation, start);
+        } else if (!sender.replicated().suffices(backupsFor(operation))) {
+          provideBackups(operation, start);
         } else if (!sender.isActive()) {
           sender.activate();
           sender.await(start);
@@ -579,7 +631,9 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   }
 
   @GuardedBy("sender.lock")
-  private Reply apply(Operation operation, long start) {
+  private Reply apply(Operation asked, long start) {
+    Operation operation =
+        sender.replicated().withBackups(asked, names.backups().ofNewFile(asked), node);
     Command.Builder command =
         Command.newBuilder().setOperation(operation).setStamp(Messages.time(clock.nextStamp()));
     if (operation.hasCreate()) {
@@ -590,15 +644,17 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     if (reply.getErrno() == 0) {
       quotas.charge(operation);
     }
-    if (reply.getErrno() == 0 && operation.getCreate().getOpenForWrite()) {
-      makeRegion(built);
-    }
+    boolean makes = reply.getErrno() == 0 && operation.getCreate().getOpenForWrite();
+    Attributes replicated = makes ? makeRegion(built, reply) : null;
     boolean kept = sender.keep(built);
     long number = sender.add(built);
     List<FileLock> granted = names.granted();
     if (!granted.isEmpty()) {
       service.granted(granted);
     }
+    kept &= sender.replicate(built, replicated);
+    // The end of this node's lease would free the file before a backup has sent its first name.
+    kept &= !operation.hasLink() || reply.getAttributes().getReplicas() < 2;
     if (!kept || DistantFiles.isMadeOrWritten(operation, reply, node)) {
       sender.awaitCommit(number, start);
     }
@@ -608,15 +664,25 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   /**
    * Makes a new file's region before the command is in the journal. So a file that outlives this
    * process has a region, and is empty rather than lost.
+   *
+   * @return the file, if it has backups; otherwise null
    */
-  private void makeRegion(Command command) {
+  @GuardedBy("sender.lock")
+  private @Nullable Attributes makeRegion(Command command, Reply reply) {
+    Attributes replicated =
+        reply.getAttributes().getCopiesCount() > 0
+            ? Messages.attributes(reply.getAttributes())
+            : null;
     try {
-      if (command.getOperation().getCreate().getHome() == node) {
+      if (replicated != null) {
+        sender.replicated().makeRegion(replicated);
+      } else if (command.getOperation().getCreate().getHome() == node) {
         regions.make(new InodeId(command.getNewInode()));
       }
     } catch (FsException e) {
       LOG.debug("The open that follows fails, too", e);
     }
+    return replicated;
   }
 
   // ---- returning directories

@@ -43,6 +43,9 @@ final class DelegationRecalls implements AutoCloseable {
   private static final Duration ATTEMPT = Duration.ofMillis(500);
   private static final long PAUSE_MILLIS = 100;
 
+  /** How long calls wait for a backup to send the journal of a node that has ended. */
+  private static final long BACKUP_MILLIS = 15_000;
+
   private final long term;
   private final Replica replica;
   private final @Nullable NodeCalls nodes;
@@ -160,13 +163,18 @@ final class DelegationRecalls implements AutoCloseable {
 
   private void recall(List<Long> directories, Awaited one) {
     long directory = directories.get(0);
+    long pausesForBackup = BACKUP_MILLIS / PAUSE_MILLIS;
     try {
       while (!one.outcome.isDone()) {
         int holder = replica.read(names -> names.inodes().delegations().holder(directory));
         if (holder == 0) {
           end(directory, one, null);
         } else if (!replica.<Boolean>read(names -> names.nodes().isLiving(holder))) {
-          end(directory, one, away(directory, holder));
+          if (pausesForBackup-- > 0 && replica.<Boolean>read(n -> n.awaitsJournalOf(holder))) {
+            await(one);
+          } else if (replica.<Integer>read(n -> n.inodes().delegations().holder(directory)) != 0) {
+            end(directory, one, away(directory, holder));
+          }
         } else {
           ask(holder, directories, one.byOthers);
           await(one);

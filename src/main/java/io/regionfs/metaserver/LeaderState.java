@@ -9,6 +9,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.proto.Acquire;
 import io.regionfs.proto.Command;
+import io.regionfs.proto.Delegated;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -299,8 +300,9 @@ final class LeaderState implements AutoCloseable {
       return; // nothing was applied
     }
     delegations.applied(command.getOperation());
-    if (command.getOperation().getDelegated().getAllReturned()
-        || command.getOperation().hasSalvage()) {
+    Delegated batch = command.getOperation().getDelegated();
+    boolean sentByBackup = batch.getSentBy() != 0 && batch.getJournal() == 0;
+    if (batch.getAllReturned() || sentByBackup || command.getOperation().hasSalvage()) {
       lookForUnsettled(); // files in delegated directories could not be settled before
     }
     caches.changed(command, reply, changes);

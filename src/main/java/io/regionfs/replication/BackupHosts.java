@@ -102,6 +102,11 @@ final class BackupHosts implements AutoCloseable {
     return copy.as(number, others.openCopy(inode, copy.host(), number));
   }
 
+  /** A host has a backup that was not made by {@link #make}. */
+  void uses(NodeId host) {
+    used.add(host);
+  }
+
   private static long newNumber() {
     return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
   }

@@ -179,7 +179,9 @@ final class Failover {
   /** Drops a copy that its home does not use, unless the service still lists it. */
   private void dropUnlisted(InodeId inode, Held copy) {
     synchronized (lockOf(inode)) {
-      if (copy.equals(held.all().get(inode)) && !held.isReplacingHome(inode)) {
+      if (copy.equals(held.all().get(inode))
+          && !held.isReplacingHome(inode)
+          && !replicator.isHeldBack(inode, copy.number())) {
         findHome(inode, copy, homes::attributes, null);
       }
     }
@@ -255,6 +257,7 @@ final class Failover {
    * @return false if the backup is not what it was
    */
   private boolean promote(Attributes file, Held copy, @Nullable RegionStat handedOver) {
+    replicator.catchUp(file.inode());
     LentRegion region = memory.promote(file.inode(), copy);
     if (region == null) {
       return false;
@@ -281,6 +284,8 @@ final class Failover {
       }
       if (held.isReplacingHome(inode)) {
         findHome(inode, copy, steps::fence, null); // an answer was lost
+      } else if (replicator.isHeldBack(inode, copy.number())) {
+        LOG.trace("the journal that made the backup of region {} is still here", inode);
       } else if (copy.home().equals(NodeId.NONE)) {
         findHome(inode, copy, homes::attributes, null);
       } else if (held.replacesHome(inode, copy)) {

@@ -95,6 +95,17 @@ public final class PrimaryReplica implements ChangeOrder {
     everTold = true;
   }
 
+  /** Takes backups that the service lists as in sync. The region must be empty and unused. */
+  void beginInSync(List<Backup> backups) {
+    for (Backup backup : backups) {
+      backup.complete(0);
+      hosts.uses(backup.host());
+    }
+    copies.addAll(backups);
+    told = true;
+    everTold = true;
+  }
+
   LentRegion region() {
     return region;
   }

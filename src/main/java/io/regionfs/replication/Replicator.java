@@ -12,6 +12,8 @@ import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyAdopted;
+import io.regionfs.proto.HomeReply;
+import io.regionfs.proto.JournalCall;
 import io.regionfs.store.BackupReplicas;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
@@ -53,6 +55,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   private final Failover failover;
   private final Inventory inventory;
   private final Migrations migrations;
+  private final @Nullable HeldJournals journals;
 
   /** The undecided regions of the former process, until {@link #recover}. */
   private final Set<LentRegion> left = new HashSet<>();
@@ -82,8 +85,15 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   private List<InodeId> next = List.of();
 
-  /** The caller closes all arguments. */
+  /** For a host that takes no journals of others. The caller closes all arguments. */
   public Replicator(LentMemory memory, RemoteRegions others, FileHomes homes) {
+    this(memory, others, homes, null);
+  }
+
+  /** The caller closes all arguments. */
+  public Replicator(
+      LentMemory memory, RemoteRegions others, FileHomes homes, @Nullable HeldJournals journals) {
+    this.journals = journals;
     this.memory = memory;
     this.hosts = new BackupHosts(others, homes);
     this.failover = new Failover(memory, this, hosts, fanOut);
@@ -96,7 +106,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
           }
         });
     memory.replicateBy(this);
-    if (!memory.heldCopies().all().isEmpty()) {
+    if (!memory.heldCopies().all().isEmpty() || (journals != null && !journals.isEmpty())) {
       start();
     }
   }
@@ -173,7 +183,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   }
 
   /** As {@link #keep}, but returns at once. */
-  private void keepLater(InodeId inode, int number) {
+  void keepLater(InodeId inode, int number) {
     memory.find(inode).role().wantBackups(number > 1);
     synchronized (this) {
       wanted.put(inode, Math.max(1, number));
@@ -297,6 +307,25 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
         }
       }
     }
+  }
+
+  /**
+   * Gives a new, empty region the backups that its layout has in sync from the beginning. {@link
+   * #keepLater} has to follow when their hosts can be asked for them.
+   */
+  void beginInSync(LentRegion region, Attributes file, List<Backup> backups) {
+    long valid = hosts.homes().lease();
+    PrimaryReplica primary =
+        new PrimaryReplica(
+            file.inode(),
+            region,
+            hosts,
+            file.layout().wanted(),
+            valid < 0 ? PrimaryReplica.UNKNOWN_LEASE : valid);
+    primary.beginInSync(backups);
+    boolean unused =
+        region.role().beginBackups(primary::isChangedByThisThread); // nobody has it open
+    region.changes().order(primary);
   }
 
   /** Null if the region cannot have copies now. */
@@ -452,6 +481,39 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   }
 
   // ---- backups at this host
+
+  /** Answers a node whose journal this host has, or is to have. */
+  public HomeReply journal(JournalCall call) {
+    if (journals == null) {
+      throw new FsException(Errno.EOPNOTSUPP, "this host takes no journals");
+    }
+    start();
+    return journals.answer(call);
+  }
+
+  /** Makes the backups here current. To be called before anybody asks whether there is one. */
+  public void catchUp() {
+    if (journals != null) {
+      journals.catchUp();
+    }
+  }
+
+  /**
+   * As {@link #catchUp()}, before the backup of a file is used.
+   *
+   * @throws FsException ENOSPC if the backup lacks a change
+   */
+  public void catchUp(InodeId inode) {
+    catchUp();
+    if (journals != null && journals.isBehind(inode)) {
+      throw new FsException(Errno.ENOSPC, "the host has no room for its backup of file " + inode);
+    }
+  }
+
+  /** As {@link HeldJournals#holdsBack}. */
+  boolean isHeldBack(InodeId inode, long number) {
+    return journals != null && journals.holdsBack(inode, number);
+  }
 
   /** Begins an empty backup for another host's region. */
   public void makeBackup(InodeId inode, long number, NodeId primary) {

@@ -68,6 +68,10 @@ public final class WriteLeaseHolder {
             return Grant.NONE;
           }
           primary.tell();
+          primary.atCopies(JournaledBackup::leaveJournal);
+          if (!primary.isComplete()) {
+            return Grant.NONE;
+          }
           set(host);
           Grant grant = new Grant(List.copyOf(primary.copies()), excludeReaders(host.host));
           LOG.debug("node {} writes to region {}: {}", host.host, inode, grant);

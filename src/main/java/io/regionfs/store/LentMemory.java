@@ -427,6 +427,15 @@ public final class LentMemory implements Regions {
     return findOrNull(inode) == null && directory.covers(inode) && !hasBytesOf(inode);
   }
 
+  /** Begins the empty backup of a file that its primary has just made, if there is none yet. */
+  public void makeFirstBackup(InodeId inode, long number, NodeId primary) {
+    synchronized (held) {
+      if (!hasBytesOf(inode)) {
+        held.make(inode, number, primary);
+      }
+    }
+  }
+
   public BackupReplicas heldCopies() {
     return held;
   }
@@ -655,6 +664,11 @@ public final class LentMemory implements Regions {
     return Stream.concat(regions.keySet().stream(), held.all().keySet().stream())
         .limit(most)
         .toList();
+  }
+
+  /** The memory that regions and backups hold. */
+  public long usedBytes() {
+    return host.budget().usedBytes();
   }
 
   /** The memory that this host offers to files, with what they use already. */

@@ -2,6 +2,7 @@ package io.regionfs.store;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import io.regionfs.posix.OwnTmpfs;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -16,6 +17,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,6 +41,9 @@ public final class MemoryDirectory implements AutoCloseable {
 
   /** Commands of the node that the metadata service has not committed yet. */
   public static final List<String> JOURNAL = List.of("commands.0", "commands.1");
+
+  /** The replica of another node's journal: the node, and the id of the replica. */
+  public static final Pattern HELD_JOURNAL = Pattern.compile("journal\\.(\\d{1,9})\\.(\\d{1,19})");
 
   /**
    * Name of the directory, below the one with the lock, where a tmpfs for the bytes of regions may
@@ -151,6 +156,15 @@ public final class MemoryDirectory implements AutoCloseable {
     }
   }
 
+  /** The name of a file for {@link #HELD_JOURNAL}. */
+  public static String heldJournal(NodeId node, long id) {
+    return "journal." + node.value() + "." + id;
+  }
+
+  public static boolean isHeldJournal(Path entry) {
+    return HELD_JOURNAL.matcher(String.valueOf(entry.getFileName())).matches();
+  }
+
   private static boolean isRegion(Path entry) {
     return BackingFiles.isRegionName(String.valueOf(entry.getFileName()));
   }
@@ -182,6 +196,7 @@ public final class MemoryDirectory implements AutoCloseable {
         deleteRegions(own);
       }
       deleteRegions(path);
+      deleteAll(path, MemoryDirectory::isHeldJournal);
       Files.deleteIfExists(path.resolve(SLOTS));
       Files.deleteIfExists(path.resolve(UNFINISHED_SLOTS));
       for (String journal : JOURNAL) {
@@ -201,10 +216,14 @@ public final class MemoryDirectory implements AutoCloseable {
     if (!Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }
-    try (DirectoryStream<Path> regions =
-        Files.newDirectoryStream(directory, MemoryDirectory::isRegion)) {
-      for (Path region : regions) {
-        Files.deleteIfExists(region);
+    deleteAll(directory, MemoryDirectory::isRegion);
+  }
+
+  private static void deleteAll(Path directory, DirectoryStream.Filter<Path> filter)
+      throws IOException {
+    try (DirectoryStream<Path> found = Files.newDirectoryStream(directory, filter)) {
+      for (Path file : found) {
+        Files.deleteIfExists(file);
       }
     }
   }
@@ -214,6 +233,7 @@ public final class MemoryDirectory implements AutoCloseable {
       return entries.anyMatch(
           entry ->
               !isRegion(entry)
+                  && !isHeldJournal(entry)
                   && !entry.endsWith(LOCK)
                   && !entry.endsWith(SLOTS)
                   && !entry.endsWith(UNFINISHED_SLOTS)

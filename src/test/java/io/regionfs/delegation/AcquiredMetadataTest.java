@@ -3,6 +3,7 @@ package io.regionfs.delegation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.JournalBackups;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataContract;
 import io.regionfs.meta.NewInode;
@@ -44,7 +45,13 @@ class AcquiredMetadataTest extends MetadataContract {
   protected AutoCloseable joined(MetadataClient metadata, NodeId node) throws IOException {
     List<Path> journal = List.of(directory.resolve(node + ".0"), directory.resolve(node + ".1"));
     LocalDirectories local =
-        new LocalDirectories(metadata.delegationService(), node, journal, null, new FakeRegions());
+        new LocalDirectories(
+            metadata.delegationService(),
+            node,
+            journal,
+            null,
+            new FakeRegions(),
+            JournalBackups.NONE);
     Host host = new Host(metadata, local);
     hosts.add(host);
     if (hosts.size() > 2) { // one that joins again

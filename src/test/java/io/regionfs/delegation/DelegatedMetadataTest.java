@@ -1,5 +1,6 @@
 package io.regionfs.delegation;
 
+import io.regionfs.meta.JournalBackups;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataContract;
 import io.regionfs.model.InodeId;
@@ -27,7 +28,13 @@ class DelegatedMetadataTest extends MetadataContract {
   protected AutoCloseable joined(MetadataClient metadata, NodeId node) throws IOException {
     List<Path> journal = List.of(directory.resolve(node + ".0"), directory.resolve(node + ".1"));
     LocalDirectories local =
-        new LocalDirectories(metadata.delegationService(), node, journal, null, new FakeRegions());
+        new LocalDirectories(
+            metadata.delegationService(),
+            node,
+            journal,
+            null,
+            new FakeRegions(),
+            JournalBackups.NONE);
     local.start();
     metadata.delegate(local);
     return local;

@@ -2,6 +2,7 @@ package io.regionfs.delegation;
 
 import com.google.protobuf.ByteString;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.regionfs.meta.JournalBackups;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
@@ -175,7 +176,8 @@ final class DelegatingCluster implements AutoCloseable {
     private LocalDirectories delegate() throws IOException {
       List<Path> journal = List.of(directory.resolve(name + ".0"), directory.resolve(name + ".1"));
       memory().listener = file -> regions.put(file, journalBytes());
-      if (JournalReplay.run(metadata.delegationService(), membership.node(), journal, memory())) {
+      if (JournalReplay.run(
+          metadata.delegationService(), membership.node(), journal, memory(), hosts -> true)) {
         membership.joinAgain();
       }
       LocalDirectories directories =
@@ -185,6 +187,7 @@ final class DelegatingCluster implements AutoCloseable {
               journal,
               null,
               memory(),
+              JournalBackups.NONE,
               PAUSE,
               heap.limit);
       directories.start();

@@ -74,6 +74,9 @@ final class DelegatedCommands {
       }
       number++;
     }
+    if (batch.getSentBy() != 0) {
+      return FixedReplies.DONE; // a backup knows only the commands
+    }
     batch.getReturnedList().forEach(this::returned);
     holder.setIdle(batch.getIdle());
     if (!batch.hasAllowances()) {

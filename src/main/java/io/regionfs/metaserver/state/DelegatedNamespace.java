@@ -39,6 +39,8 @@ public final class DelegatedNamespace {
   /** Inodes that commands here have removed, but that the service may still have. */
   private final Set<Long> removed = new HashSet<>();
 
+  private final BackupNeeds backups = new BackupNeeds(inodes);
+
   /**
    * @param node the node to which the directories are delegated
    */
@@ -59,6 +61,7 @@ public final class DelegatedNamespace {
   /** Adds a directory that has just been made, and so is empty. */
   public void add(SnapshotInode directory) {
     InodeRecords.restore(namespace, directory);
+    backups.added(directory.getId());
   }
 
   /**
@@ -68,6 +71,7 @@ public final class DelegatedNamespace {
   public void add(DelegatedPart part) {
     part.getInodesList().forEach(inode -> InodeRecords.restore(namespace, inode));
     part.getEntriesList().forEach(entries -> InodeRecords.restore(namespace, entries));
+    part.getInodesList().forEach(inode -> backups.added(inode.getId()));
     // New files have to know their quota. The limits are the service's business.
     part.getLimitedList().forEach(id -> inodes.quotas().ofDirectory(id).maxInodes = Long.MAX_VALUE);
   }
@@ -75,6 +79,10 @@ public final class DelegatedNamespace {
   /** What is here of a directory and below it, as the service would record it. */
   DelegatedPart record(long directory) {
     return DirectoryTree.whole(inodes, inodes.directory(directory)).record(inodes.quotas());
+  }
+
+  public BackupNeeds backups() {
+    return backups;
   }
 
   public int count() {
@@ -251,6 +259,7 @@ public final class DelegatedNamespace {
     Reply reply = namespace.applyDelegated(command, Revision.LATEST);
     namespace.mutations().end();
     inodes.forgetDead();
+    backups.added(command.getNewInode());
     return reply;
   }
 

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.model.Errno;
+import io.regionfs.proto.JournalBackupHosts;
 import io.regionfs.proto.SnapshotDelegations;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -8,6 +9,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The directories that are delegated to nodes, and how far the journal of each of these nodes was
@@ -40,6 +42,12 @@ public final class Delegations {
     /** Whether the service has been told of all that the node did. */
     private boolean idle = true;
 
+    /** The hosts that have every command that has returned and is not committed; null: none. */
+    private @Nullable JournalBackupHosts backups;
+
+    /** One of them has sent all that it has, and takes no more: nothing is lost with the node. */
+    private boolean sentByBackup;
+
     private Holder(int node) {
       this.node = node;
     }
@@ -57,6 +65,7 @@ public final class Delegations {
         journal = id;
         last = 0;
         idle = true;
+        setBackups(null);
       }
       return true;
     }
@@ -76,6 +85,24 @@ public final class Delegations {
 
     void setIdle(boolean idle) {
       this.idle = idle;
+    }
+
+    void setBackups(@Nullable JournalBackupHosts now) {
+      sentByBackup &= now != null && now.equals(backups);
+      backups = now;
+    }
+
+    /** A host has sent all commands that it got under this id. Returns whether that counts. */
+    boolean backupHasSent(int host, long id) {
+      boolean counts =
+          backups != null && backups.getId() == id && backups.getHostsList().contains(host);
+      sentByBackup |= counts;
+      return counts;
+    }
+
+    /** The hosts that may have commands which the service lacks. */
+    List<Integer> unheardBackups() {
+      return backups == null || sentByBackup ? List.of() : backups.getHostsList();
     }
   }
 
@@ -114,6 +141,12 @@ public final class Delegations {
       throw new RefusedException(Errno.ENOENT, "not the node's last journal, or not closed");
     }
     return holder.last;
+  }
+
+  /** The hosts that may have commands of the node which the service lacks. */
+  List<Integer> unheardBackups(int node) {
+    Holder holder = holders.get(node);
+    return holder == null ? List.of() : holder.unheardBackups();
   }
 
   Holder holderOf(int node) {
@@ -168,7 +201,7 @@ public final class Delegations {
    */
   void ended(int node) {
     Holder holder = holders.get(node);
-    if (holder != null && holder.idle) {
+    if (holder != null && (holder.idle || holder.sentByBackup)) {
       release(node);
     } else if (!holdsAny(node)) {
       allowances.end(node);
@@ -182,6 +215,7 @@ public final class Delegations {
     Arrays.stream(of(node).toArray()).forEach(byInode::remove);
     holder.closedJournal = holder.journal == 0 ? holder.closedJournal : holder.journal;
     holder.journal = 0;
+    holder.setBackups(null);
   }
 
   void addTo(Fingerprint print) {
@@ -190,6 +224,9 @@ public final class Delegations {
       of(holder.node).forEach(print::add);
       if (holder.closedJournal != 0) { // earlier versions did not know it
         print.add(holder.closedJournal);
+      }
+      if (holder.backups != null) {
+        print.add(holder.backups.toByteString()).add(holder.sentByBackup);
       }
     }
   }
@@ -204,6 +241,9 @@ public final class Delegations {
               .setLast(holder.last)
               .setIdle(holder.idle)
               .setClosedJournal(holder.closedJournal);
+      if (holder.backups != null) {
+        record.setBackups(holder.backups).setSentByBackup(holder.sentByBackup);
+      }
       for (long inode : of(holder.node).toArray()) {
         if (record.getDirectoriesCount() == INODES_PER_RECORD) {
           records.add(record.build());
@@ -222,6 +262,8 @@ public final class Delegations {
     holder.last = record.getLast();
     holder.idle = record.getIdle();
     holder.closedJournal = record.getClosedJournal();
+    holder.backups = record.hasBackups() ? record.getBackups() : null;
+    holder.sentByBackup = record.getSentByBackup();
     record.getDirectoriesList().forEach(directory -> add(directory, holder.node));
   }
 }

@@ -35,7 +35,8 @@ final class DirectoryTree {
   /**
    * Returns the tree, or null if it is too large or if the service has to know what happens there:
    * another node has a file open, a file has locks or further names or ends with a process, or only
-   * its home knows its size, or its bytes are on several hosts.
+   * its home knows its size, or it is striped. Files with backups need a node that replicates its
+   * journal.
    *
    * @param orHeld whether parts of it may be delegated to the node already
    */
@@ -46,7 +47,8 @@ final class DirectoryTree {
         inode ->
             (orHeld && inodes.delegations().holder(inode.id) == node)
                 || (isDelegable(node, inodes, inode)
-                    && (acquire.getTakesAllowances() || !inodes.quotas().coverAny(inode)));
+                    && (acquire.getTakesAllowances() || !inodes.quotas().coverAny(inode))
+                    && (acquire.getReplicatesJournal() || !JournalBackupCommands.concern(inode)));
     List<Inode> all = new ArrayList<>();
     Deque<Directory> next = new ArrayDeque<>();
     next.add(top);
@@ -93,10 +95,8 @@ final class DirectoryTree {
         && known
         && named
         && !inodes.delegations().isDelegated(inode.id)
-        && !PlacementXattrs.hasReplicas(inode)
         && PlacementXattrs.stripe(inode).isEmpty()
         && !inode.layout().hasSeveralParts()
-        && (inode.layout().version() == 0 || !inode.layout().isReplicated())
         && inodes.exports().find(inode.id) == null;
   }
 

@@ -99,7 +99,7 @@ final class NameCommands {
     return inode.isDirectory()
             && nodes.isLiving(create.getDelegateTo())
             && (create.getTakesAllowances() || !inodes.quotas().coverAny(inode))
-            && !PlacementXattrs.hasReplicas(inode)
+            && (create.getReplicatesJournal() || !JournalBackupCommands.concern(inode))
             && PlacementXattrs.stripe(inode).isEmpty()
         ? delegated(inode, create, reply)
         : reply;

@@ -59,6 +59,8 @@ public final class Namespace {
   private final OldLayoutCommands oldLayouts = new OldLayoutCommands(inodes, nodes, layouts);
   private final Queries queries = new Queries(inodes, locks, exports, allowances);
   private final DelegatedCommands delegated = new DelegatedCommands(inodes, this::applyDelegated);
+  private final JournalBackupCommands journalBackups =
+      new JournalBackupCommands(inodes, nodes, sessions, delegated);
   private final ClusterIdentity cluster = new ClusterIdentity();
   private long lastStamp;
   private long commands;
@@ -195,9 +197,14 @@ public final class Namespace {
   }
 
   private Reply delegated(Delegated batch, int revision) {
-    Reply reply = delegated.run(batch, nodes.isLiving(batch.getNode()), revision);
+    Reply reply = journalBackups.run(batch, revision);
     mutations.hide(); // nobody else could have any of this cached
     return reply;
+  }
+
+  /** Whether a living host has still to send the journal of a node. */
+  public boolean awaitsJournalOf(int node) {
+    return !journalBackups.awaited(node).isEmpty();
   }
 
   private Reply acquire(Acquire acquire, long now) {

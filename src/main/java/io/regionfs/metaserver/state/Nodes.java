@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -289,6 +290,20 @@ public final class Nodes {
   void clockStepped(long nanos) {
     for (Member member : byId.values()) {
       member.ended += member.living ? 0 : nanos;
+    }
+  }
+
+  /** Does something as if a node had not ended yet. */
+  <T> T asLiving(int id, Supplier<T> action) {
+    Member member = byId.get(id);
+    if (member == null || member.living) {
+      return action.get();
+    }
+    member.living = true;
+    try {
+      return action.get();
+    } finally {
+      member.living = false;
     }
   }
 

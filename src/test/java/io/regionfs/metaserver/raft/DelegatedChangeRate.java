@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.regionfs.delegation.FakeRegions;
 import io.regionfs.delegation.LocalDirectories;
+import io.regionfs.meta.JournalBackups;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
@@ -69,7 +70,8 @@ public final class DelegatedChangeRate {
               membership.node(),
               List.of(journals.resolve(name + ".0"), journals.resolve(name + ".1")),
               null,
-              new FakeRegions());
+              new FakeRegions(),
+              JournalBackups.NONE);
       local.start();
       metadata.delegate(local);
       membership.start(() -> new Membership.Load(1000, 10, 1, "soft"), this);

@@ -11,6 +11,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.JournalBackupHosts;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import java.io.ByteArrayInputStream;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.Test;
 /** Directories that a node has for itself, as the service knows them. */
 class DelegationsTest {
   private static final int NODE = 1;
+  private static final int BACKUP = 2;
   private static final long JOURNAL = 4711;
   private static final int FILES = 3_000;
 
@@ -185,6 +187,58 @@ class DelegationsTest {
     tree.join("a", NODE);
     assertThat(send(batch(2).addCommands(created("y"))).getErrno()).isZero();
     assertThat(tree.list(directory)).hasSize(2);
+  }
+
+  /** A second node has the journal of the first under this id. */
+  private JournalBackupHosts backedUp(long id) {
+    tree.join("b", BACKUP);
+    JournalBackupHosts backups = JournalBackupHosts.newBuilder().setId(id).addHosts(BACKUP).build();
+    assertThat(send(batch(1).setBackups(backups)).getJournalBackups()).isEqualTo(backups);
+    return backups;
+  }
+
+  private static Delegated.Builder allSent(JournalBackupHosts backups) {
+    return Delegated.newBuilder().setNode(NODE).setSentBy(BACKUP).setBackups(backups);
+  }
+
+  @Test
+  void onlyTheLatestBackupFreesTheDirectoriesOfANodeThatHasEnded() {
+    JournalBackupHosts earlier = backedUp(1);
+    JournalBackupHosts latest = backedUp(2);
+    Command first = created("x");
+    send(batch(1).addCommands(first).setBackups(latest));
+    tree.expire(NODE);
+
+    send(allSent(earlier));
+    assertThat(holder()).isEqualTo(NODE);
+    send(batch(1).addCommands(first).addCommands(created("y")).setSentBy(BACKUP));
+    send(allSent(latest));
+
+    assertThat(holder()).isZero();
+    assertThat(tree.list(directory)).hasSize(2);
+    assertThat(Tree.errno(send(batch(3).addCommands(created("z"))))).isEqualTo(Errno.ENOENT);
+  }
+
+  @Test
+  void aNewProcessWaitsForTheBackupAndASnapshotRemembersThatItHasSent() throws IOException {
+    JournalBackupHosts backups = backedUp(1);
+    Delegated.Builder all = Delegated.newBuilder().setNode(NODE).setAllReturned(true);
+    assertThat(send(all.setAfterBackups(true)).getJournalBackups().getHostsList())
+        .containsExactly(BACKUP);
+    send(allSent(backups));
+    send(batch(1).setBackups(backups)); // the node has not noticed yet
+    assertThat(holder()).isEqualTo(NODE);
+
+    Replica replica = new Replica();
+    tree.history.forEach(replica::apply);
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (Replica.Snapshot snapshot = replica.snapshot()) {
+      snapshot.writeTo(bytes);
+    }
+    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    assertThat(replica.<Long>read(Namespace::fingerprint)).isEqualTo(tree.namespace.fingerprint());
+    tree.expire(NODE);
+    assertThat(holder()).isZero();
   }
 
   /** Their numbers are smaller than those that the snapshot begins with. */

@@ -1,0 +1,235 @@
+package io.regionfs.replication;
+
+import io.regionfs.data.Region;
+import io.regionfs.data.RemoteRegions;
+import io.regionfs.meta.JournalBackups;
+import io.regionfs.meta.Messages;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.placement.Placer;
+import io.regionfs.proto.Delegated;
+import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.JournalCall;
+import io.regionfs.proto.JournalRecord;
+import io.regionfs.proto.Ping;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentRegion;
+import io.regionfs.threads.DaemonThreads;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Chooses the hosts that get this node's journal, and makes new files with backups there. */
+public final class JournalSessions implements JournalBackups, AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(JournalSessions.class);
+
+  /** A host that has refused a journal, or was silent, is not asked again for so long. */
+  private static final long AVOIDED_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  private final LentMemory memory;
+  private final Replicator replicator;
+  private final RemoteRegions others;
+  private final FileHomes homes;
+
+  /** Since when each host is avoided, by System.nanoTime. */
+  private final Map<NodeId, Long> avoided = new ConcurrentHashMap<>();
+
+  private final ExecutorService closer =
+      Executors.newCachedThreadPool(DaemonThreads.numbered("journal-close"));
+
+  /**
+   * The caller closes all arguments, after this object.
+   *
+   * @param others gives up a host after a few seconds
+   */
+  public JournalSessions(LentMemory memory, Replicator replicator, RemoteRegions others) {
+    this.memory = memory;
+    this.others = others;
+    this.replicator = replicator;
+    this.homes = replicator.hosts().homes();
+  }
+
+  @Override
+  public @Nullable Session open(int hosts) {
+    long id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+    avoided.values().removeIf(since -> System.nanoTime() - since > AVOIDED_NANOS);
+    List<JournalWriter> writers = new ArrayList<>();
+    for (NodeId host : candidates()) {
+      if (writers.size() < hosts) {
+        openAt(host, id, writers);
+      }
+    }
+    return writers.isEmpty() ? null : new Rings(id, writers);
+  }
+
+  /** The best one first. */
+  private List<NodeId> candidates() {
+    try {
+      return Placer.among(homes.recentNodes())
+          .except(List.of(homes.self()))
+          .except(avoided.keySet())
+          .emptiest(Integer.MAX_VALUE, JournalRing.RING_BYTES);
+    } catch (FsException e) {
+      LOG.debug("No host for the journal is known: {}", e.getMessage());
+      return List.of();
+    }
+  }
+
+  private void openAt(NodeId host, long id, List<JournalWriter> writers) {
+    try {
+      Uninterrupted.run(() -> writers.add(new JournalWriter(others, homes.self(), host, id)));
+    } catch (FsException e) {
+      LOG.debug("Node {} takes no replica of the journal: {}", host, e.getMessage());
+      avoided.put(host, System.nanoTime());
+    }
+  }
+
+  /**
+   * Asks hosts to send what they have of the journals of this node's earlier processes.
+   *
+   * @return false if one of them has not answered
+   */
+  public static boolean askToSend(RemoteRegions others, NodeId self, List<NodeId> hosts) {
+    JournalCall.Builder ask =
+        JournalCall.newBuilder().setNode(self.value()).setSendAll(Ping.getDefaultInstance());
+    boolean all = true;
+    for (NodeId host : hosts) {
+      try {
+        var unused = others.ask(host, HomeCall.newBuilder().setJournal(ask).build());
+      } catch (FsException e) {
+        LOG.info("Node {} has not sent the journal of the last run: {}", host, e.getMessage());
+        all = false;
+      }
+    }
+    return all;
+  }
+
+  private final class Rings implements Session {
+    private final long id;
+    private final List<JournalWriter> writers;
+    private final List<NodeId> hosts;
+
+    Rings(long id, List<JournalWriter> writers) {
+      this.id = id;
+      this.writers = writers;
+      this.hosts = writers.stream().map(JournalWriter::host).toList();
+    }
+
+    @Override
+    public long id() {
+      return id;
+    }
+
+    @Override
+    public List<NodeId> hosts() {
+      return hosts;
+    }
+
+    @Override
+    public boolean isBroken() {
+      for (JournalWriter writer : writers) {
+        if (writer.hasEnded()) {
+          return true;
+        }
+      }
+      return false;
+    }
+
+    @Override
+    public void makeRegion(Attributes file) {
+      LentRegion region = memory.findOrMake(file.inode(), file.layout().version());
+      List<Backup> backups = new ArrayList<>();
+      for (JournalWriter writer : writers.subList(0, backupsOf(file))) {
+        JournaledBackup backup =
+            new JournaledBackup(region.slot(), file.mtime(), writer, opener(file.inode(), writer));
+        backups.add(new Backup(writer.host(), id, backup, 0));
+      }
+      replicator.beginInSync(region, file, backups);
+    }
+
+    @SuppressWarnings("MustBeClosedChecker") // closed with the JournaledBackup
+    private Supplier<Region> opener(InodeId inode, JournalWriter writer) {
+      NodeId host = writer.host();
+      return () -> others.openCopy(inode, host, id);
+    }
+
+    private static int backupsOf(@Nullable Attributes file) {
+      return file == null ? 0 : file.layout().part(0).inSync().size();
+    }
+
+    @Override
+    public boolean add(Delegated command, @Nullable Attributes made) {
+      boolean due = false;
+      for (int i = 0; i < writers.size(); i++) {
+        JournalRecord.Builder record = JournalRecord.newBuilder().setCommand(command);
+        if (made != null && i < backupsOf(made)) {
+          record
+              .setInode(made.inode().value())
+              .setMtime(Messages.time(made.mtime()))
+              .setCtime(Messages.time(made.ctime()));
+        }
+        due |= writers.get(i).addCommand(record);
+      }
+      if (made != null && memory.findOrNull(made.inode()) != null) {
+        replicator.keepLater(made.inode(), made.layout().wanted());
+      }
+      return due;
+    }
+
+    @Override
+    public boolean flush() {
+      boolean all = true;
+      for (JournalWriter writer : writers) {
+        all &= writer.flush();
+      }
+      return all;
+    }
+
+    @Override
+    public void doubt(InodeId made) {
+      hosts.forEach(host -> replicator.lostAt(host, List.of(made)));
+    }
+
+    @Override
+    public void committed(long number) {
+      writers.forEach(writer -> writer.committed(number));
+    }
+
+    @Override
+    public void close(boolean needless) {
+      for (JournalWriter writer : writers) {
+        writer.end();
+        try {
+          closer.execute(() -> writer.close(needless, true));
+        } catch (RejectedExecutionException e) {
+          writer.close(needless, false);
+        }
+      }
+    }
+  }
+
+  /** Waits until the hosts of closed sessions have been told. */
+  @Override
+  public void close() {
+    closer.shutdown();
+    try {
+      if (!closer.awaitTermination(1, TimeUnit.SECONDS)) {
+        closer.shutdownNow();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

@@ -1,0 +1,214 @@
+package io.regionfs.replication;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.RemoteRing;
+import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.JournalCall;
+import io.regionfs.proto.JournalRecord;
+import io.regionfs.proto.Ping;
+import java.io.ByteArrayOutputStream;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Writes this node's journal into the {@link JournalRing} at one backup host. Records are added
+ * without waiting, and leave together with the next flush. The first failure ends the writer. Safe
+ * for use by many threads.
+ */
+final class JournalWriter {
+  private static final Logger LOG = LoggerFactory.getLogger(JournalWriter.class);
+
+  /** Commands that need not leave at once wait until there are so many bytes of them. */
+  private static final int MOST_WAITING_BYTES = 16 << 10;
+
+  private final RemoteRegions others;
+  private final NodeId self;
+  private final NodeId host;
+  private final long id;
+
+  /** Held during transfers and calls. Comes before the monitor of this object. */
+  private final Object sending = new Object();
+
+  @GuardedBy("sending")
+  private final RemoteRing ring;
+
+  /** The records before this position have arrived. */
+  @GuardedBy("sending")
+  private long flushed;
+
+  /** The host needs no record before this position. */
+  @GuardedBy("sending")
+  private long kept;
+
+  @GuardedBy("this")
+  private final ByteArrayOutputStream waiting = new ByteArrayOutputStream();
+
+  /** The position after the last record that was added. */
+  @GuardedBy("this")
+  private long end;
+
+  @GuardedBy("this")
+  private final Deque<Uncommitted> uncommitted = new ArrayDeque<>();
+
+  @GuardedBy("this")
+  private long committed;
+
+  private volatile boolean ended;
+
+  /** Whether the host is known to take no more records. */
+  private volatile boolean fenced;
+
+  private record Uncommitted(long number, long position) {}
+
+  /**
+   * Has a host prepare the ring.
+   *
+   * @throws FsException if the host is away, has no room, or is too old
+   */
+  JournalWriter(RemoteRegions others, NodeId self, NodeId host, long id) {
+    this.others = others;
+    this.self = self;
+    this.host = host;
+    this.id = id;
+    JournalCall.Builder open = JournalCall.newBuilder().setOpen(Ping.getDefaultInstance());
+    this.ring = others.openRing(host, call(open), JournalRing.RING_BYTES);
+  }
+
+  private HomeCall call(JournalCall.Builder step) {
+    return HomeCall.newBuilder().setJournal(step.setNode(self.value()).setId(id)).build();
+  }
+
+  NodeId host() {
+    return host;
+  }
+
+  boolean hasEnded() {
+    return ended;
+  }
+
+  /** Adds a record with a command. Returns whether it is time to flush. */
+  synchronized boolean addCommand(JournalRecord.Builder record) {
+    uncommitted.add(new Uncommitted(record.getCommand().getFirst(), end));
+    add(record.setCommitted(committed).build());
+    return waiting.size() >= MOST_WAITING_BYTES;
+  }
+
+  /**
+   * Returns true when the host has a record that changes a file. False: it may have it or not, and
+   * {@link #settle} has to come before any other change of the file's backup.
+   */
+  boolean write(JournalRecord change) {
+    synchronized (this) {
+      // Half of the ring is left to commands, which have no other way.
+      if (ended || end - firstUncommitted() > JournalRing.RING_BYTES / 2) {
+        return false;
+      }
+      add(change);
+    }
+    return flush();
+  }
+
+  @GuardedBy("this")
+  private void add(JournalRecord record) {
+    byte[] bytes = JournalRing.encode(id, end, record);
+    waiting.writeBytes(bytes);
+    end += bytes.length;
+  }
+
+  private synchronized long firstUncommitted() {
+    Uncommitted first = uncommitted.peek();
+    return first == null ? end : first.position;
+  }
+
+  synchronized void committed(long number) {
+    committed = number;
+    while (!uncommitted.isEmpty() && uncommitted.element().number <= number) {
+      uncommitted.remove();
+    }
+  }
+
+  /** Returns true when the host has all records that were added. */
+  boolean flush() {
+    long needed;
+    synchronized (this) {
+      needed = end;
+    }
+    synchronized (sending) {
+      if (flushed < needed && !ended) {
+        try {
+          send(takeWaiting());
+        } catch (FsException e) {
+          LOG.info("Node {} has no replica of the journal any more: {}", host, e.getMessage());
+          ended = true;
+        }
+      }
+      return flushed >= needed;
+    }
+  }
+
+  private synchronized byte[] takeWaiting() {
+    byte[] bytes = waiting.toByteArray();
+    waiting.reset();
+    return bytes;
+  }
+
+  @GuardedBy("sending")
+  private void send(byte[] bytes) {
+    long next = flushed + bytes.length;
+    if (next - kept > JournalRing.RING_BYTES) {
+      HomeCall trim = call(JournalCall.newBuilder().setTrim(Math.min(flushed, firstUncommitted())));
+      long[] answer = {0};
+      Uninterrupted.run(() -> answer[0] = others.ask(host, trim).getOffset());
+      kept = answer[0];
+    }
+    if (next - kept > JournalRing.RING_BYTES) {
+      LOG.info("The journal's ring at node {} is full", host);
+      ended = true;
+    } else {
+      ring.write(flushed, bytes);
+      flushed = next;
+    }
+  }
+
+  /**
+   * Returns when no record that was added so far can arrive later. The host applies those that have
+   * arrived before it answers a call about a file.
+   *
+   * @throws FsException if the host is away
+   */
+  void settle() {
+    if (!fenced && !flush()) {
+      fence(false);
+    }
+  }
+
+  private void fence(boolean needless) {
+    var unused = others.ask(host, call(JournalCall.newBuilder().setClose(needless)));
+    fenced = true;
+  }
+
+  /** Takes no more records. Does not wait. {@link #close} has to follow. */
+  void end() {
+    ended = true;
+  }
+
+  /**
+   * Frees the buffer.
+   *
+   * @param needless as in {@link io.regionfs.meta.JournalBackups.Session#close}
+   * @param tell whether to tell the host, which otherwise finds out by itself
+   */
+  void close(boolean needless, boolean tell) {
+    synchronized (sending) {
+      ring.close();
+    }
+    if (tell) {
+      Replicator.logged(() -> fence(needless));
+    }
+  }
+}

@@ -1,0 +1,205 @@
+package io.regionfs.replication;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.UnsafeByteOperations;
+import io.regionfs.data.Extension;
+import io.regionfs.data.PageRuns;
+import io.regionfs.data.ReadSink;
+import io.regionfs.data.Region;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.meta.Messages;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.RegionStat;
+import io.regionfs.posix.Memory;
+import io.regionfs.proto.JournalRecord;
+import io.regionfs.store.RegionSlot;
+import java.time.Instant;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The backup of a file that was made in a delegated directory, as its primary reaches it. While the
+ * file is small, a change is one record in the journal's ring at the backup's host, and needs no
+ * call.
+ *
+ * <p>Anything else goes to the backup directly, and from then on everything does. That begins with
+ * a call, before which the host applies the ring. So the backup gets all changes in their order.
+ */
+final class JournaledBackup implements Region {
+  /** A file is small while nothing is written beyond this offset. */
+  static final int SMALL_BYTES = 64 << 10;
+
+  private final long inode;
+
+  /** At the primary, which makes each change after its backups. */
+  private final RegionSlot slot;
+
+  private final Supplier<Region> opener;
+
+  /** Null as soon as the backup is reached directly. */
+  @GuardedBy("this")
+  private @Nullable JournalWriter journal;
+
+  @GuardedBy("this")
+  private @Nullable Region direct;
+
+  /** The modification time of the backup, while that is the one with which the file was made. */
+  @GuardedBy("this")
+  private @Nullable Instant created;
+
+  /**
+   * @param opener opens the backup for direct use
+   */
+  JournaledBackup(
+      RegionSlot slot, Instant created, JournalWriter journal, Supplier<Region> opener) {
+    this.inode = slot.inode().value();
+    this.slot = slot;
+    this.created = created;
+    this.journal = journal;
+    this.opener = opener;
+  }
+
+  /** Returns false if the change has to be made directly. */
+  private synchronized boolean isJournaled(JournalRecord.Builder change) {
+    created = null;
+    Instant now = Instant.now();
+    Instant last = slot.stat().ctime();
+    change.setInode(inode).setCtime(Messages.time(now.isAfter(last) ? now : last));
+    if (!change.hasMtime()) {
+      change.setMtime(change.getCtime());
+    }
+    return journal != null && journal.write(change.build());
+  }
+
+  private synchronized boolean staysSmall(long offset, int length) {
+    return journal != null && offset + length <= SMALL_BYTES;
+  }
+
+  /** To be called before another host writes to a backup, however this one reaches it. */
+  static void leaveJournal(Region backup) {
+    if (backup instanceof JournaledBackup journaled) {
+      Region unused = journaled.direct();
+    }
+  }
+
+  private synchronized Region direct() {
+    if (journal != null) {
+      journal.settle();
+      journal = null;
+      created = null;
+    }
+    if (direct == null) {
+      direct = opener.get();
+    }
+    return direct;
+  }
+
+  private static JournalRecord.Builder data(long offset, long address, int length) {
+    byte[] bytes = new byte[length];
+    Memory.get(address, bytes, 0, length);
+    return JournalRecord.newBuilder()
+        .setOffset(offset)
+        .setData(UnsafeByteOperations.unsafeWrap(bytes));
+  }
+
+  @Override
+  public void write(long offset, TransferBuffer source, int position, int length) {
+    if (!staysSmall(offset, length)
+        || !isJournaled(data(offset, source.address() + position, length))) {
+      direct().write(offset, source, position, length);
+    }
+  }
+
+  @Override
+  public long append(TransferBuffer source, int position, int length) {
+    return direct().append(source, position, length);
+  }
+
+  /** If the record has arrived although the journal failed, the backup knows the id. */
+  @Override
+  public long append(TransferBuffer source, int position, int length, long id) {
+    long end = slot.size();
+    return id != 0
+            && staysSmall(end, length)
+            && isJournaled(data(end, source.address() + position, length).setAppend(id))
+        ? end
+        : direct().append(source, position, length, id);
+  }
+
+  @Override
+  public void truncate(long size) {
+    if (!isJournaled(JournalRecord.newBuilder().setSize(size))) {
+      direct().truncate(size);
+    }
+  }
+
+  @Override
+  public synchronized void setModified(Instant mtime) {
+    if (!mtime.equals(created)
+        && !isJournaled(JournalRecord.newBuilder().setMtime(Messages.time(mtime)))) {
+      direct().setModified(mtime);
+    }
+  }
+
+  @Override
+  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
+    direct().overwrite(offset, source, position, runs);
+  }
+
+  @Override
+  public void extend(long size) {
+    direct().extend(size);
+  }
+
+  @Override
+  public long extend(Extension extension, @Nullable TransferBuffer source, int position) {
+    return direct().extend(extension, source, position);
+  }
+
+  @Override
+  public boolean hasMemory(long offset, int length) {
+    return direct().hasMemory(offset, length);
+  }
+
+  @Override
+  public void reserve(long offset, long length) {
+    direct().reserve(offset, length);
+  }
+
+  @Override
+  public void allocate(FallocateMode mode, long offset, long length) {
+    direct().allocate(mode, offset, length);
+  }
+
+  @Override
+  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    direct().read(offset, length, staging, sink);
+  }
+
+  @Override
+  public RegionStat stat() {
+    return direct().stat();
+  }
+
+  @Override
+  public RegionStat finalStat() {
+    return direct().finalStat();
+  }
+
+  @Override
+  public void noEarlierThan(Instant time) {
+    direct().noEarlierThan(time);
+  }
+
+  @Override
+  public long seek(long offset, boolean hole) {
+    return direct().seek(offset, hole);
+  }
+
+  @Override
+  public synchronized void close() {
+    if (direct != null) {
+      direct.close();
+    }
+  }
+}

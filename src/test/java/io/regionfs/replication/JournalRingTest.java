@@ -1,0 +1,79 @@
+package io.regionfs.replication;
+
+import static io.regionfs.replication.DirectoryModel.ROOT;
+import static io.regionfs.replication.JournalRing.RING_BYTES;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
+import io.regionfs.posix.Memory;
+import io.regionfs.proto.Delegated;
+import io.regionfs.proto.JournalRecord;
+import io.regionfs.replication.JournalRing.Found;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class JournalRingTest {
+  private static final long ID = 4711;
+  private static final JournalRecord RECORD =
+      JournalRecord.newBuilder().setInode(5).setData(ByteString.copyFromUtf8("bytes")).build();
+
+  private static void put(JournalRing ring, long position, byte[] bytes, int count) {
+    for (int i = 0; i < count; i++) {
+      Memory.putByte(ring.ringAddress() + (position + i) % RING_BYTES, bytes[i]);
+    }
+  }
+
+  @Test
+  void aRecordCountsOnlyWholeAndInItsOwnRound(@TempDir Path directory) {
+    int length = JournalRing.encode(ID, 0, RECORD).length;
+    for (int position = RING_BYTES - length; position <= RING_BYTES; position++) {
+      byte[] bytes = JournalRing.encode(ID, position, RECORD);
+      Path file = directory.resolve("ring");
+      try (JournalRing ring = JournalRing.open(file, ID)) {
+        put(ring, position, new byte[length], length);
+        put(ring, position, bytes, length - 1);
+        assertThat(ring.read(position)).isNull();
+        put(ring, position, bytes, length);
+      }
+      try (JournalRing ring = JournalRing.open(file, ID)) {
+        assertThat(ring.read(position)).isEqualTo(new Found(RECORD, (long) position + length));
+        assertThat(ring.read((long) position + RING_BYTES)).isNull();
+      }
+    }
+  }
+
+  @Test
+  void aRecordWaitsInTheRingUntilItsHostHasRoom(@TempDir Path directory) throws Exception {
+    Path file = directory.resolve("ring");
+    JournalRecord.Builder made = JournalRecord.newBuilder().setInode(RECORD.getInode());
+    byte[] first =
+        JournalRing.encode(ID, 0, made.setCommand(Delegated.newBuilder().setFirst(1)).build());
+    byte[] second = JournalRing.encode(ID, first.length, RECORD);
+    try (JournalRing ring = JournalRing.open(file, ID)) {
+      put(ring, 0, first, first.length);
+      put(ring, first.length, second, second.length);
+    }
+    InodeId inode = new InodeId(RECORD.getInode());
+    try (JournalCluster cluster = new JournalCluster(1)) {
+      JournalCluster.Host host = cluster.hosts.get(0);
+      HeldJournal journal = new HeldJournal(new NodeId(9), ID, file, host.memory);
+      try (OpenFile big = host.files.create(InodeId.ROOT, Name.of("big"), 0600, 2, ROOT).file()) {
+        big.allocate(FallocateMode.ALLOCATE, 0, JournalCluster.BUDGET);
+        journal.apply();
+        journal.sent();
+        assertThat(journal.isBehind(inode)).isTrue();
+        assertThat(journal.deleteIfDone()).isFalse();
+        big.allocate(FallocateMode.PUNCH_HOLE, 0, JournalCluster.BUDGET);
+      }
+      journal.apply();
+      assertThat(host.memory.heldCopies().find(inode, ID).stat().size()).isEqualTo(5);
+      assertThat(journal.deleteIfDone()).isTrue();
+    }
+  }
+}
