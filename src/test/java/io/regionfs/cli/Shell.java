@@ -27,6 +27,12 @@ final class Shell {
 
   static final Path REGIONFS = TOP.resolve("scripts/regionfs");
 
+  /**
+   * Most JVMs of a test end within seconds. They use less processor time if they compile only
+   * methods that are called ten times as often as usual.
+   */
+  private static final String SHORT_LIVED = "-XX:CompileThresholdScaling=10";
+
   private final Map<String, String> environment;
 
   /** The packaged program with all that it needs. */
@@ -76,6 +82,9 @@ final class Shell {
     }
     ProcessBuilder builder = new ProcessBuilder(words);
     builder.environment().putAll(environment);
+    builder
+        .environment()
+        .merge("REGIONFS_JAVA_OPTS", SHORT_LIVED, (given, own) -> own + " " + given);
     return builder;
   }
 
