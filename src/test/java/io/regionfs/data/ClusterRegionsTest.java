@@ -72,6 +72,26 @@ final class ClusterRegionsTest {
   }
 
   @Test
+  void aCloseGivesUpWithTheService() {
+    Region refusing =
+        fake(
+            Region.class,
+            (proxy, method, arguments) -> {
+              throw new FsException(Errno.EAGAIN, "another host may be the home");
+            });
+    Metadata away =
+        fake(
+            Metadata.class,
+            (proxy, method, arguments) -> {
+              throw new FsException(Errno.ETIMEDOUT, "the service does not answer");
+            });
+    Region region =
+        new LayoutRegion(INODE, Layout.plain(HOME), refusing, new ClusterRegions(regions, away));
+
+    assertThatThrownBy(region::finalStat).hasMessageContaining("the service does not answer");
+  }
+
+  @Test
   void statWaitsForTheNewHome() {
     assertThat(regions.stat(INODE, HOME)).isEqualTo(STAT);
   }
