@@ -148,7 +148,14 @@ final class MultipartRegion implements Region {
       return false;
     }
     if (offset < turn.size()) {
-      reserve(parts.pieces(offset, offset + length));
+      try {
+        reserve(parts.pieces(offset, offset + length));
+      } catch (PartFailure e) {
+        if (e.failure().errno() == Errno.ENOSPC || e.failure().errno() == Errno.EDQUOT) {
+          turn.free(offset, offset + length);
+        }
+        throw e;
+      }
     }
     long unused = turn.write(offset, source, position, length, 0);
     return true;

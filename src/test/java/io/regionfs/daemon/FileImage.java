@@ -93,6 +93,17 @@ final class FileImage {
     return next;
   }
 
+  /**
+   * After a change of several parts has found no memory. Holes within the size may keep what they
+   * have got, and reservations beyond the size may be freed with the change's own.
+   */
+  FileImage withoutRoomFor(FileImage wanted) {
+    FileImage next = resized(size());
+    next.possible.or(wanted.pages.get(0, pagesUpTo(size())));
+    next.pages.clear(pagesUpTo(size()), Integer.MAX_VALUE);
+    return next;
+  }
+
   /** The last writer gives back what it has asked for ahead of the size. */
   FileImage closed() {
     FileImage next = resized(size());

@@ -3,6 +3,7 @@ package io.regionfs.daemon;
 import static io.regionfs.daemon.FileImage.PAGE;
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -38,11 +39,15 @@ class FileMemoryTest {
   void makeFile(@TempDir Path directory) throws Exception {
     home = cluster.add(directory, MEMORY_BYTES, OPTIONS);
     other = cluster.add(directory, MEMORY_BYTES, OPTIONS);
-    ModelFile.Place place = new ModelFile.Place(InodeId.ROOT, Name.of("f"));
-    file =
-        new ModelFile(
-            home.files().makeFile(InodeId.ROOT, place.name(), 0666, CALLER).inode(), place);
-    file.write(home, 0, new byte[] {1, 2, 3}, false);
+    file = make("f");
+  }
+
+  private ModelFile make(String name) {
+    ModelFile.Place place = new ModelFile.Place(InodeId.ROOT, Name.of(name));
+    InodeId inode = home.files().makeFile(InodeId.ROOT, place.name(), 0666, CALLER).inode();
+    ModelFile made = new ModelFile(inode, place);
+    made.write(home, 0, new byte[] {1, 2, 3}, false);
+    return made;
   }
 
   @AfterEach
@@ -65,6 +70,23 @@ class FileMemoryTest {
 
     assertThat(other.memory().allocatedBytes()).isEqualTo(2 * PAGE);
     assertThat(other.files().attributes(file.inode).size()).isEqualTo(3);
+  }
+
+  @Test
+  void aWriteOverStripesThatFindsNoMemoryKeepsNone() throws InterruptedException {
+    byte[] attribute = "user.regionfs.stripe".getBytes(UTF_8);
+    home.files().setXattr(InodeId.ROOT, attribute, "2x64K".getBytes(UTF_8), 0, CALLER);
+    ModelFile striped = make("striped");
+    assertThat(home.files().attributes(striped.inode).layout().isStriped()).isTrue();
+    int filled = MEMORY_BYTES - 8 * PAGE;
+    file.use(home, O_RDWR, open -> open.allocate(FallocateMode.ALLOCATE, 0, filled));
+
+    assertThatThrownBy(() -> striped.write(home, 0, new byte[32 * PAGE], false))
+        .isInstanceOfSatisfying(
+            FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC));
+
+    assertThat(striped.read(other, 0, PAGE)).containsExactly(1, 2, 3);
+    cluster.eventually(() -> assertThat(other.memory().allocatedBytes()).isZero());
   }
 
   @Test

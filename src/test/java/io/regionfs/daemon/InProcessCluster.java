@@ -18,6 +18,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.store.LentStatus;
 import io.regionfs.testing.TimedOut;
+import io.regionfs.threads.DaemonThreads;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
@@ -229,7 +230,7 @@ final class InProcessCluster implements AutoCloseable {
     }
 
     /** Cuts the node off before it ends, so nobody hears what it has not sent yet. */
-    void kill() {
+    void kill() throws InterruptedException {
       Node.Core core = core();
       core.session().metadata().giveUpAfter(Duration.ZERO);
       core.lent().giveUpAfter(Duration.ZERO);
@@ -237,6 +238,15 @@ final class InProcessCluster implements AutoCloseable {
       core.ports().close();
       core.session().metadata().close();
       core.remote().close();
+      // Closing a file with backups waits for this node's lease, which never comes back.
+      Thread closer = DaemonThreads.named("kill").newThread(core.fileSystem()::close);
+      closer.start();
+      for (closer.join(PAUSE.toMillis()); closer.isAlive(); closer.join(PAUSE.toMillis())) {
+        StackTraceElement[] stack = closer.getStackTrace();
+        if (stack.length > 0 && stack[0].getMethodName().startsWith("sleep")) {
+          closer.interrupt();
+        }
+      }
       stop();
     }
 
@@ -248,7 +258,7 @@ final class InProcessCluster implements AutoCloseable {
       }
     }
 
-    private void discard() throws IOException {
+    private void discard() throws IOException, InterruptedException {
       if (node != null) {
         kill();
       }

@@ -118,7 +118,7 @@ final class LayoutModel {
     int choice = random.nextInt(100);
     List<ModelFile> usable = usable(here);
     if (usable.isEmpty() || choice < 8) {
-      create();
+      create(random.nextInt(3) == 0);
     } else if (choice < 78) {
       useBytes(any(usable));
     } else if (choice < 86) {
@@ -146,11 +146,11 @@ final class LayoutModel {
 
   // ---- names
 
-  private void create() throws Exception {
+  private void create(boolean inNewDirectory) throws Exception {
     if (files.size() >= MOST_FILES) {
       remove(any(files));
     }
-    if (random.nextInt(3) == 0) {
+    if (inNewDirectory) {
       Name name = Name.of("d" + directories.size());
       note("mkdir %s", name);
       directories.add(here.files().makeDirectory(top, name, 0777, CALLER).inode());
@@ -316,9 +316,10 @@ final class LayoutModel {
       if (e.errno() == Errno.EIO && needsAbsentHost(file)) {
         comeBack();
         acceptPartOf(file, next);
-      } else if (!(e.errno() == Errno.ENOSPC && setting.scarce)
-          && !(e.errno() == Errno.EDQUOT && setting.quota && isShort(most))) {
+      } else if (!isShort(e.errno(), most)) {
         throw e;
+      } else if (layout(file).hasSeveralParts()) {
+        file.image = file.image.withoutRoomFor(next);
       }
     }
     Host reader = random.nextInt(4) == 0 && file.place != null ? any(cluster.running()) : here;
@@ -326,8 +327,10 @@ final class LayoutModel {
   }
 
   /** A host that is away keeps its allowances. */
-  private boolean isShort(long needed) {
-    return needed > QUOTA_BYTES || away != null;
+  private boolean isShort(Errno errno, long needed) {
+    return errno == Errno.ENOSPC
+        ? setting.scarce
+        : errno == Errno.EDQUOT && setting.quota && (needed > QUOTA_BYTES || away != null);
   }
 
   /**
@@ -456,6 +459,9 @@ final class LayoutModel {
 
   private void endHost(Host victim) throws Exception {
     here = victim;
+    if (random.nextBoolean()) {
+      create(true); // so that the service does not know everything yet
+    }
     switch (random.nextInt(4)) {
       case 0 -> {
         note("killed, and started again");
@@ -475,7 +481,7 @@ final class LayoutModel {
     checkAll();
   }
 
-  private void kill(Host victim) {
+  private void kill(Host victim) throws InterruptedException {
     victim.kill();
     files.forEach(file -> file.descriptors.remove(victim));
     forgetUnused();
@@ -485,9 +491,15 @@ final class LayoutModel {
     return any(cluster.running().stream().filter(other -> !other.equals(host)).toList());
   }
 
-  /** The directories of an absent host would fail every call, so another host recalls them. */
-  private void recallDirectories(Host victim) {
+  /**
+   * Goes on at another host. The victim's directories would fail every call, so that host recalls
+   * them, unless the victim's journal has backups. Scarce hosts have no room for those.
+   */
+  private void leave(Host victim) {
     here = anyBut(victim);
+    if (setting.copies && !setting.scarce) {
+      return;
+    }
     directories.forEach(directory -> here.files().attributes(directory));
     usable(here).forEach(file -> file.check(here));
   }
@@ -496,7 +508,7 @@ final class LayoutModel {
     for (ModelFile file : files) {
       awaitBackups(file);
     }
-    recallDirectories(victim);
+    leave(victim);
     note("%s is killed, and its lease ends", victim);
     kill(victim);
     cluster.endLease(victim);
@@ -530,8 +542,8 @@ final class LayoutModel {
     for (ModelFile file : files) {
       awaitBackups(file);
     }
-    recallDirectories(victim);
     List<ModelFile> lost = files(file -> isOnlyAt(victim, file));
+    leave(victim);
     boolean late = random.nextBoolean();
     note("%s loses power with %s, and is back %s its lease", victim, lost, late ? "after" : "in");
     kill(victim);

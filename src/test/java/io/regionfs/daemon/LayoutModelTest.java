@@ -37,7 +37,7 @@ class LayoutModelTest {
       return Arrays.stream(chosen.split(",")).mapToLong(Long::parseLong);
     }
     long count = Long.getLong("regionfs.seeds", Rounds.of(0, 128));
-    return count > 0 ? LongStream.range(0, count) : LongStream.of(2, 3, 8, 13, 17, 18, 20);
+    return count > 0 ? LongStream.range(0, count) : LongStream.of(3, 8, 13, 17, 22, 28);
   }
 
   @ParameterizedTest(name = "seed {0}")
