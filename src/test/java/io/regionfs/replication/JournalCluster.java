@@ -73,15 +73,10 @@ final class JournalCluster implements AutoCloseable {
 
   private static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final Duration HOST_TIMEOUT = Duration.ofMillis(500);
-  private static final MetadataOptions OPTIONS =
-      new MetadataOptions(
-          "test",
-          "here",
-          Duration.ofHours(1),
-          Duration.ofMillis(400),
-          Duration.ofHours(1),
-          Duration.ofMillis(1),
-          Duration.ofHours(1));
+  private static final Duration NEVER = Duration.ofHours(1);
+
+  /** Nodes hear of each other within a fraction of this time. */
+  private static final Duration SHORT_CACHE_LEASE = Duration.ofMillis(400);
 
   final Replica replica = new Replica();
 
@@ -96,11 +91,17 @@ final class JournalCluster implements AutoCloseable {
   private final InetSocketAddress service;
 
   JournalCluster(int count) throws Exception {
+    this(count, SHORT_CACHE_LEASE);
+  }
+
+  JournalCluster(int count, Duration cacheLease) throws Exception {
+    MetadataOptions options =
+        new MetadataOptions("test", "here", NEVER, cacheLease, NEVER, Duration.ofMillis(1), NEVER);
     MetadataService handler =
         shared.add(
             "service",
             new MetadataService(
-                OPTIONS,
+                options,
                 replica,
                 new LocalLog(replica),
                 null,

@@ -18,6 +18,7 @@ import io.regionfs.proto.Operation.OperationCase;
 import io.regionfs.replication.JournalCluster.Host;
 import io.regionfs.testing.Rounds;
 import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -40,7 +41,11 @@ class ReplicatedJournalTest {
   private volatile boolean stopped;
 
   private void start(int hosts, int replicas, long seed) throws Exception {
-    cluster = new JournalCluster(hosts);
+    start(new JournalCluster(hosts), replicas, seed);
+  }
+
+  private void start(JournalCluster started, int replicas, long seed) {
+    cluster = started;
     primary = cluster.hosts.get(0);
     InodeId top = primary.files.makeDirectory(InodeId.ROOT, Name.of("d"), 0777, ROOT).inode();
     primary.files.setXattr(
@@ -101,7 +106,7 @@ class ReplicatedJournalTest {
   @Test
   void noCallOfAProgramWaitsForACommit() throws Exception {
     int files = 1500; // more than one round of the ring
-    start(2, 2, 1);
+    start(new JournalCluster(2, Duration.ofSeconds(5)), 2, 1); // no lease lapses on a busy machine
     model.create(primary.files, 1);
     Host backup = cluster.hosts.get(1);
     cluster.commands.clear();
@@ -308,6 +313,11 @@ class ReplicatedJournalTest {
       big.allocate(FallocateMode.ALLOCATE, 0, JournalCluster.BUDGET - (2 << 20));
     }
     await("the journal is closed", () -> backup.heldJournals() == 0);
+    await(
+        "the primary knows that the host is full",
+        () ->
+            primary.metadata.recentNodes().stream()
+                .anyMatch(node -> node.freeBytes() < JournalRing.RING_BYTES));
 
     model.create(primary.files, 100);
     assertThat(backupsOf(model.create(primary.files, 100))).containsExactly(third.id());
