@@ -80,7 +80,7 @@ class ArchitectureTest {
               "client",
               Set.of("fs", "data", "meta", "verbs", "auth", "rpc", "proto", "posix", "model")),
           Map.entry("nio", Set.of("client", "fs", "data", "verbs", "posix", "model")),
-          Map.entry("structures", Set.of("model")),
+          Map.entry("structures", Set.of("posix", "model")),
           Map.entry(LIBRARY, Set.of("structures", "data", "verbs", "posix", "model")),
           Map.entry(
               "admin", Set.of("placement", "client", "meta", "rpc", "proto", "posix", "model")),
