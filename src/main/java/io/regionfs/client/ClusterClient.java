@@ -66,12 +66,12 @@ public final class ClusterClient implements AutoCloseable {
       ServiceProbe.awaitService(transports.calls(), options.metadata(), SILENCE);
       MetadataClient metadata = transports.metadata(options.metadata());
       lent = lifetimes.add("lent buffers", new LentBuffers(fabric, metadata));
-      session = lifetimes.add("membership", join(transports, metadata, lent, options));
+
       regions =
           lifetimes.add(
               "regions",
               new RemoteRegions(metadata, fabric, transports.calls(), transports.remoteOptions()));
-      lifetimes.add("membership", session); // leaves before the connections to homes are closed
+      session = lifetimes.add("membership", join(transports, metadata, lent, options));
       files =
           session.openFiles(
               new ClusterRegions(regions, metadata),
