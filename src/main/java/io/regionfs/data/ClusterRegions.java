@@ -10,6 +10,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.model.StaleLayoutException;
+import io.regionfs.placement.Placer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -193,6 +194,12 @@ public final class ClusterRegions implements Regions {
   @Override
   public boolean hasRoomToGrow() {
     return local.hasRoomToGrow();
+  }
+
+  @Override
+  public boolean isSoonOutgrown() {
+    return local.isSoonOutgrown()
+        && !Placer.among(metadata.recentNodes()).except(List.of(self)).emptiest(1, 0).isEmpty();
   }
 
   @Override

@@ -132,6 +132,14 @@ public interface Regions extends AutoCloseable {
     return true;
   }
 
+  /**
+   * Whether this host has so little memory left that an ordinary file can use it up, while another
+   * host could take the rest.
+   */
+  default boolean isSoonOutgrown() {
+    return false;
+  }
+
   /** Whether any program of this host has the file open or mapped by passthrough. */
   default boolean isUsedByKernel(InodeId inode) {
     return false;

@@ -379,11 +379,13 @@ final class OpenInode {
   /**
    * The file that the kernel uses itself for every open of this inode; null if the inode is not
    * passed through.
+   *
+   * @param writeOnly see {@link OpenRegion#passThrough}
    */
-  @Nullable BackingFile backing() {
+  @Nullable BackingFile backing(boolean writeOnly) {
     lock.lock();
     try {
-      return opens == 0 ? null : region.passThrough(writes > 0);
+      return opens == 0 ? null : region.passThrough(writes > 0, writeOnly);
     } finally {
       lock.unlock();
     }

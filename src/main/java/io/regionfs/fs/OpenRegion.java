@@ -302,12 +302,16 @@ final class OpenRegion {
    * kernel sends all requests to this node.
    *
    * @param write whether programs have the file open for writing
+   * @param writeOnly whether the open that asks can neither read nor map the file. It then loses
+   *     only speed without passthrough
    */
-  @Nullable BackingFile passThrough(boolean write) {
+  @Nullable BackingFile passThrough(boolean write, boolean writeOnly) {
     if (!passingDecided) {
       try {
         passed =
-            policy.allows(layout.home(), write, regions.hasRoomToGrow()) && policy.hasDescriptor()
+            policy.allows(layout.home(), write, regions.hasRoomToGrow())
+                    && !(writeOnly && regions.isSoonOutgrown())
+                    && policy.hasDescriptor()
                 ? backingFile()
                 : null;
       } catch (FsException e) {

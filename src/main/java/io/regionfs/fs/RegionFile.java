@@ -258,7 +258,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public @Nullable BackingFile backing() {
-    return hold.inode().backing();
+    return hold.inode().backing(!flags.read());
   }
 
   @Override

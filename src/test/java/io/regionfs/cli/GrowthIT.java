@@ -49,6 +49,11 @@ class GrowthIT extends SharedCluster {
   }
 
   @Test
+  void aFileAtHomeCanBeLargerThanEitherHost() throws Exception {
+    write(1, "large", 75);
+  }
+
+  @Test
   void otherHostsCanLetAFileGrow() throws Exception {
     write(1, "first", 50);
     Path small = cluster.mnt(1).resolve("small");
@@ -63,7 +68,7 @@ class GrowthIT extends SharedCluster {
   void theAttemptAfterTheKernelHasFilledTheMemorySucceeds() throws Exception {
     write(2, "first", 40);
     String attempt =
-        "exec 3> \"$1\"; head -c 40M /dev/zero >&3 || { truncate -s 0 \"$1\"; exit 1; }";
+        "exec 3<> \"$1\"; head -c 40M /dev/zero >&3 || { truncate -s 0 \"$1\"; exit 1; }";
     cluster.exec(2, "sh", "-c", attempt, "sh", cluster.mnt(2).resolve("refused"));
     Files.delete(cluster.mnt(2).resolve("refused"));
     write(2, "second", 40);
