@@ -34,6 +34,8 @@ final class SizeChange {
   /** No attempt begins later, because others may take the turn after five seconds. */
   private static final long TURN_NANOS = TimeUnit.SECONDS.toNanos(4);
 
+  private static final long PAGE_BYTES = 4096;
+
   private final Parts parts;
   private final BooleanSupplier allTakeTurns;
   private final Turn turn;
@@ -141,9 +143,10 @@ final class SizeChange {
     parts.change(part, region -> region.truncate(size));
   }
 
-  /** Frees the memory of a range as far as it lies beyond the size. */
-  void free(long offset, long end) {
-    long from = Math.max(offset, size());
+  /** Frees the pages that a range touches, as far as they lie beyond the size. */
+  void free(long offset, long rangeEnd) {
+    long from = Math.max(offset / PAGE_BYTES * PAGE_BYTES, size());
+    long end = (rangeEnd + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
     for (int each = 0; each < parts.count() && allTakeTurns.getAsBoolean(); each++) {
       int part = each;
       if (parts.overlaps(part, from, end)) {

@@ -63,6 +63,22 @@ final class FileAttributes {
       return committed.with(statAtHome(committed));
     } catch (FsException e) {
       acceptLoss(committed, e);
+      return committed.layout().hasSeveralParts() ? withSizeOfHome(committed) : committed;
+    }
+  }
+
+  /** Another part may be the lost one. Its memory is unknown then, but the size is not. */
+  private Attributes withSizeOfHome(Attributes committed) {
+    try {
+      RegionStat home = regions.stat(committed.inode(), committed.home());
+      return committed.with(
+          new RegionStat(
+              home.size(),
+              Math.max(home.allocatedBytes(), committed.allocatedBytes()),
+              home.mtime().isAfter(committed.mtime()) ? home.mtime() : committed.mtime(),
+              home.ctime()));
+    } catch (FsException e) {
+      acceptLoss(committed, e);
       return committed;
     }
   }

@@ -21,9 +21,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Which pages of a file hold memory, in cases that {@link LayoutModelTest} meets only by chance.
- */
+/** The memory and size of files, in cases that {@link LayoutModelTest} meets only by chance. */
 class FileMemoryTest {
   private static final int MEMORY_BYTES = 2 << 20;
   private static final List<String> OPTIONS = List.of("nopassthrough", "dirsync");
@@ -50,6 +48,14 @@ class FileMemoryTest {
     return made;
   }
 
+  private ModelFile makeStriped() {
+    byte[] attribute = "user.regionfs.stripe".getBytes(UTF_8);
+    home.files().setXattr(InodeId.ROOT, attribute, "2x64K".getBytes(UTF_8), 0, CALLER);
+    ModelFile striped = make("striped");
+    assertThat(home.files().attributes(striped.inode).layout().isStriped()).isTrue();
+    return striped;
+  }
+
   @AfterEach
   void close() {
     cluster.close();
@@ -74,19 +80,27 @@ class FileMemoryTest {
 
   @Test
   void aWriteOverStripesThatFindsNoMemoryKeepsNone() throws InterruptedException {
-    byte[] attribute = "user.regionfs.stripe".getBytes(UTF_8);
-    home.files().setXattr(InodeId.ROOT, attribute, "2x64K".getBytes(UTF_8), 0, CALLER);
-    ModelFile striped = make("striped");
-    assertThat(home.files().attributes(striped.inode).layout().isStriped()).isTrue();
+    ModelFile striped = makeStriped();
     int filled = MEMORY_BYTES - 8 * PAGE;
     file.use(home, O_RDWR, open -> open.allocate(FallocateMode.ALLOCATE, 0, filled));
 
-    assertThatThrownBy(() -> striped.write(home, 0, new byte[32 * PAGE], false))
+    assertThatThrownBy(() -> striped.write(home, 0, new byte[32 * PAGE - 1], false))
         .isInstanceOfSatisfying(
             FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC));
 
     assertThat(striped.read(other, 0, PAGE)).containsExactly(1, 2, 3);
     cluster.eventually(() -> assertThat(other.memory().allocatedBytes()).isZero());
+  }
+
+  @Test
+  void aStripedFileShowsItsSizeWhileAnotherPartIsAway() throws InterruptedException {
+    ModelFile striped = makeStriped();
+    other.kill();
+    cluster.endLease(other);
+
+    striped.write(home, 3, new byte[] {4}, false);
+
+    assertThat(home.files().attributes(striped.inode).size()).isEqualTo(4);
   }
 
   @Test

@@ -323,7 +323,12 @@ final class LayoutModel {
       }
     }
     Host reader = random.nextInt(4) == 0 && file.place != null ? any(cluster.running()) : here;
-    look(file, () -> file.check(reader));
+    if (away != null && layout(file).part(0).upToDate().equals(List.of(away.id()))) {
+      // Without its home, stat shows the size that was committed last.
+      look(file, () -> file.checkRead(reader, 0, file.image.size() + 1));
+    } else {
+      look(file, () -> file.check(reader));
+    }
   }
 
   /** A host that is away keeps its allowances. */
