@@ -2,17 +2,22 @@ package io.regionfs.daemon;
 
 import io.regionfs.delegation.JournalReplay;
 import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Delegated;
 import io.regionfs.replication.HeldJournals;
+import io.regionfs.store.BackupReplicas;
+import io.regionfs.store.LentMemory;
 import java.util.List;
+import java.util.OptionalLong;
 
 /**
  * Where a node sends the journals of other nodes.
  *
  * @param metadata waits until the service answers
  */
-record JournalsAtService(MetadataClient metadata, NodeId self) implements HeldJournals.Service {
+record JournalsAtService(MetadataClient metadata, NodeId self, LentMemory lent)
+    implements HeldJournals.Service {
   @Override
   public boolean isAlive(NodeId node) {
     return metadata.isAlive(node);
@@ -20,6 +25,14 @@ record JournalsAtService(MetadataClient metadata, NodeId self) implements HeldJo
 
   @Override
   public void send(NodeId node, long id, List<Delegated> commands) {
-    JournalReplay.runAsBackup(metadata.delegationService(), self, node, id, commands);
+    JournalReplay.runAsBackup(
+        metadata.delegationService(), self, node, id, commands, this::backupBytes);
+  }
+
+  private OptionalLong backupBytes(InodeId file) {
+    BackupReplicas.Held held = lent.heldCopies().all().get(file);
+    return held == null
+        ? OptionalLong.empty()
+        : OptionalLong.of(held.region().slot().allocatedBytes());
   }
 }

@@ -309,7 +309,7 @@ public final class Node implements ServingProcess {
                 lent,
                 fabric,
                 directory.options().directory(),
-                new JournalsAtService(metadata, joined.node())));
+                new JournalsAtService(metadata, joined.node(), lent)));
     sendOldChanges(metadata, joined, journal(directory), lent, copies);
     RemoteRegions copied =
         lifetimes.add(

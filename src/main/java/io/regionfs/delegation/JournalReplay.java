@@ -3,6 +3,7 @@ package io.regionfs.delegation;
 import io.regionfs.meta.DelegatedDirectories.Service;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.JournalBackupHosts;
@@ -13,7 +14,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -91,12 +94,24 @@ public final class JournalReplay {
 
   /**
    * Sends the commands of another node, from the replica of its journal at this host. Then says
-   * that this host has no others under that id.
+   * that this host has no others under that id. If the service has closed the journal without them,
+   * the files that they made are salvaged.
+   *
+   * @param backupBytes the memory of this host's backup of a file; empty if it has none
    */
   public static void runAsBackup(
-      Service service, NodeId self, NodeId node, long id, List<Delegated> commands) {
+      Service service,
+      NodeId self,
+      NodeId node,
+      long id,
+      List<Delegated> commands,
+      Function<InodeId, OptionalLong> backupBytes) {
+    boolean refused = false;
     for (Delegated.Builder batch : batches(commands)) {
-      Reply unused = send(service, batch.setSentBy(self.value()));
+      refused |= send(service, batch.setSentBy(self.value())).getErrno() != 0;
+    }
+    if (refused) {
+      RefusedJournal.atBackup(service, self.value(), backupBytes).salvage(commands);
     }
     Delegated.Builder end = Delegated.newBuilder().setNode(node.value()).setSentBy(self.value());
     Reply unused = send(service, end.setBackups(JournalBackupHosts.newBuilder().setId(id)));

@@ -2,6 +2,7 @@ package io.regionfs.delegation;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.DelegatedDirectories.Service;
+import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.NamedInodes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -23,6 +24,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,7 +32,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Deals with commands that came too late, because the service has released this node's directories.
  * They are never applied, since others may have changed the directories. The log lists them, and
- * the service gives the files that they made new names.
+ * the service gives the files that they made new names. A backup of another node's journal does the
+ * same with its backups of these files.
  */
 final class RefusedJournal {
   private static final Logger LOG = LoggerFactory.getLogger(RefusedJournal.class);
@@ -43,15 +46,30 @@ final class RefusedJournal {
 
   private final Service service;
   private final int home;
-  private final OwnRegions regions;
+  private final Function<InodeId, OptionalLong> allocatedBytes;
+  private final boolean byBackup;
 
   /** A name in a directory. */
   private record Place(long parent, ByteString name) {}
 
   RefusedJournal(Service service, int home, OwnRegions regions) {
+    this(service, home, regions::allocatedBytes, false);
+  }
+
+  private RefusedJournal(
+      Service service, int home, Function<InodeId, OptionalLong> allocatedBytes, boolean byBackup) {
     this.service = service;
     this.home = home;
-    this.regions = regions;
+    this.allocatedBytes = allocatedBytes;
+    this.byBackup = byBackup;
+  }
+
+  /**
+   * @param backupBytes the memory of this host's backup of a file; empty if it has none
+   */
+  static RefusedJournal atBackup(
+      Service service, int self, Function<InodeId, OptionalLong> backupBytes) {
+    return new RefusedJournal(service, self, backupBytes, true);
   }
 
   /**
@@ -82,6 +100,9 @@ final class RefusedJournal {
       if (PASSING.contains(e.errno())) {
         throw e;
       }
+      if (byBackup && e.errno() == Errno.ENOENT) {
+        return; // the node or another backup has sent everything
+      }
       report(refused, last, "may not have been applied");
       if (!files.isEmpty()) {
         LOG.error(
@@ -101,6 +122,7 @@ final class RefusedJournal {
             .setNode(refused.getNode())
             .setJournal(refused.getJournal())
             .setHome(home)
+            .setByBackup(byBackup)
             .addAllFiles(files);
     return service.send(Operation.newBuilder().setSalvage(salvage)).getSalvaged();
   }
@@ -116,7 +138,10 @@ final class RefusedJournal {
       long inode =
           operation.getOpen().getWrite() ? operation.getOpen().getInode() : command.getNewInode();
       OptionalLong bytes =
-          inode == 0 ? OptionalLong.empty() : regions.allocatedBytes(new InodeId(inode));
+          inode == 0 ? OptionalLong.empty() : allocatedBytes.apply(new InodeId(inode));
+      if (byBackup && bytes.isEmpty() && operation.getOpen().getWrite()) {
+        bytes = OptionalLong.of(0); // an older file may have its backups at other hosts
+      }
       if (bytes.isPresent()) {
         SalvagedFile.Builder file =
             SalvagedFile.newBuilder()
@@ -126,6 +151,9 @@ final class RefusedJournal {
         files.add(file);
         if (operation.hasCreate()) {
           made.put(new Place(create.getParent(), create.getName()), file.setCreate(create));
+        }
+        if (create.hasLayout()) { // the file leaves the directory that asked for its copies
+          file.getCreateBuilder().setReplicas(Messages.layout(create.getLayout()).wanted());
         }
       } else if (operation.hasRename()) {
         follow(operation.getRename(), made);
@@ -143,11 +171,15 @@ final class RefusedJournal {
     }
   }
 
-  private static void report(SortedMap<Long, Command> refused, long last, String fate) {
+  private void report(SortedMap<Long, Command> refused, long last, String fate) {
     for (Command command : refused.tailMap(last + 1).values()) {
       String change = describe(command);
       if (change != null) {
-        LOG.error("This node's directories were released, so a change {}: {}", fate, change);
+        LOG.error(
+            "{} directories were released, so a change {}: {}",
+            byBackup ? "Another node's" : "This node's",
+            fate,
+            change);
       }
     }
   }

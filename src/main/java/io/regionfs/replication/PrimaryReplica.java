@@ -10,6 +10,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.ChangeWord;
 import io.regionfs.store.ChangeOrder;
 import io.regionfs.store.LentRegion;
@@ -211,9 +212,11 @@ public final class PrimaryReplica implements ChangeOrder {
     }
     if (now != lease) {
       try {
-        if (!hosts.steps().isPrimaryIn(hosts.homes().attributes(inode).layout())) {
+        Layout layout = hosts.homes().attributes(inode).layout();
+        if (!hosts.steps().isPrimaryIn(layout)) {
           return false;
         }
+        doubtUnlisted(hosts.steps().ownPart(layout));
       } catch (FsException e) {
         if (e.errno() == Errno.ENOENT) {
           return !everTold; // else the file is gone
@@ -223,6 +226,15 @@ public final class PrimaryReplica implements ChangeOrder {
       lease = now;
     }
     return true;
+  }
+
+  /** A file that was salvaged from a refused journal has lost its backups from its layout. */
+  private void doubtUnlisted(ReplicaSet listed) {
+    for (Backup copy : copies) {
+      if (copy.counts() && !listed.inSync().contains(copy.host())) {
+        doubtCopyAt(copy.host());
+      }
+    }
   }
 
   // ---- the order of changes. Methods from here on need it, unless they take it.

@@ -15,8 +15,9 @@ public final class ReplicationOfTests {
     return new FileHomesAtService(metadata, membership);
   }
 
-  public static HeldJournals.Service journals(MetadataClient metadata, Membership membership) {
-    return new JournalsAtService(metadata, membership.node());
+  public static HeldJournals.Service journals(
+      MetadataClient metadata, Membership membership, LentMemory memory) {
+    return new JournalsAtService(metadata, membership.node(), memory);
   }
 
   public static OwnRegions regions(LentMemory memory) {

@@ -129,7 +129,7 @@ final class DirectoryModel {
     }
   }
 
-  private byte[] bytesOf(String name) {
+  byte[] bytesOf(String name) {
     return returned.getOrDefault(name, ByteString.EMPTY).toByteArray();
   }
 
@@ -144,7 +144,7 @@ final class DirectoryModel {
   /** Reads all files. What a call that has not returned has left counts from now on. */
   void check(FileSystem fs) {
     Map<String, ByteString> found = new TreeMap<>();
-    for (String name : list(fs)) {
+    for (String name : list(fs, directory)) {
       Attributes file = fs.lookup(directory, Name.of(name));
       found.put(name, read(fs, file.inode()));
       assertThat(file.size()).as("size of " + name).isEqualTo(found.get(name).size());
@@ -161,7 +161,7 @@ final class DirectoryModel {
     return text.toString();
   }
 
-  private List<String> list(FileSystem fs) {
+  static List<String> list(FileSystem fs, InodeId directory) {
     List<String> found = new ArrayList<>();
     try (OpenDirectory open = fs.openDirectory(directory)) {
       open.list(0, (name, inode, type, cookie) -> found.add(new String(name, UTF_8)));
@@ -170,7 +170,7 @@ final class DirectoryModel {
     return found;
   }
 
-  private static ByteString read(FileSystem fs, InodeId inode) {
+  static ByteString read(FileSystem fs, InodeId inode) {
     ByteString.Output out = ByteString.newOutput();
     try (OpenFile file = fs.open(inode, 0, ROOT);
         TransferBuffer buffer = fs.newBuffer(MOST_BYTES)) {

@@ -214,7 +214,10 @@ final class JournalCluster implements AutoCloseable {
           process.add(
               "journals",
               new HeldJournals(
-                  memory, fabric, directory, ReplicationOfTests.journals(metadata, membership)));
+                  memory,
+                  fabric,
+                  directory,
+                  ReplicationOfTests.journals(metadata, membership, memory)));
       List<Path> journal = MemoryDirectory.JOURNAL.stream().map(directory::resolve).toList();
       if (JournalReplay.run(
           metadata.delegationService(),

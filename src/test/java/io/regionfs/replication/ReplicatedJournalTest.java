@@ -13,7 +13,9 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CopiesChecked;
+import io.regionfs.proto.Delegated;
 import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.Operation;
 import io.regionfs.proto.Operation.OperationCase;
 import io.regionfs.replication.JournalCluster.Host;
 import io.regionfs.testing.Rounds;
@@ -239,6 +241,69 @@ class ReplicatedJournalTest {
           }
         },
         "program");
+  }
+
+  /** The primary starts without its memory while the backup is away, which closes the journal. */
+  @Test
+  void aBackupThatComesTooLateSalvagesTheFiles() throws Exception {
+    start(2, 2, 8);
+    Host backup = cluster.hosts.get(1);
+    String old = model.create(primary.files, 10);
+    primary.metadata.sync();
+    delayBatches();
+    model.append(primary.files, old, 100);
+    String made = model.create(primary.files, 3901);
+    InodeId inode = model.inodeOf(primary.files, made);
+    backup.kill();
+    primary.losePower();
+    backup.endLease();
+    primary.start();
+    InodeId next = primary.files.makeDirectory(InodeId.ROOT, Name.of("next"), 0777, ROOT).inode();
+    assertThat(cluster.holder(next)).as("under another journal").isEqualTo(primary.id().value());
+
+    backup.start();
+    await("the journal is sent", () -> backup.heldJournals() == 0);
+
+    for (Host host : cluster.hosts) {
+      assertThat(DirectoryModel.read(host.files, inode).toByteArray())
+          .isEqualTo(model.bytesOf(made));
+      Attributes appended = attributes(host, old);
+      assertThat(DirectoryModel.read(host.files, appended.inode()).toByteArray())
+          .isEqualTo(model.bytesOf(old));
+      assertThat(appended.size()).isEqualTo(110);
+    }
+    await(
+        "it has a backup again",
+        () -> !backup.metadata.attributes(inode).layout().part(0).inSync().isEmpty());
+  }
+
+  @Test
+  void aFileThatItsPrimarySalvagesKeepsItsCopies() throws Exception {
+    start(3, 2, 9);
+    Host backup = cluster.host(backupsOf(model.create(primary.files, 10)).get(0));
+    Host third = cluster.hosts.get(backup == cluster.hosts.get(1) ? 2 : 1);
+    primary.metadata.sync();
+    backup.wire.dropped = request -> true;
+    primary.wire.dropped = request -> request.getOperation().getDelegated().getCommandsCount() > 0;
+    String made = model.create(primary.files, 3901);
+    InodeId inode = model.inodeOf(primary.files, made);
+    primary.wire.dropped = request -> !request.hasHome();
+    primary.endLease();
+    Delegated.Builder release =
+        Delegated.newBuilder().setNode(primary.id().value()).setAllReturned(true);
+    var unused =
+        third.metadata.delegationService().send(Operation.newBuilder().setDelegated(release));
+
+    primary.wire.heal();
+    await("it is salvaged", () -> DirectoryModel.list(third.files, InodeId.ROOT).size() == 2);
+    backup.wire.heal();
+
+    await(
+        "it has a backup",
+        () -> !third.metadata.attributes(inode).layout().part(0).inSync().isEmpty());
+    lose(primary);
+    assertThat(DirectoryModel.read(third.files, inode).toByteArray())
+        .isEqualTo(model.bytesOf(made));
   }
 
   @Test

@@ -48,6 +48,12 @@ public final class Delegations {
     /** One of them has sent all that it has, and takes no more: nothing is lost with the node. */
     private boolean sentByBackup;
 
+    /** The last journal that was closed before any of its backups had sent it; 0: none. */
+    private long unheardJournal;
+
+    /** The last command of that journal that was applied. */
+    private long unheardLast;
+
     private Holder(int node) {
       this.node = node;
     }
@@ -143,6 +149,18 @@ public final class Delegations {
     return holder.last;
   }
 
+  /**
+   * As {@link #lastOfClosed}, for a backup of the journal. The node may have begun another journal
+   * since. ENOENT if the service has not missed the backups.
+   */
+  long lastOfUnheard(int node, long journal) {
+    Holder holder = holders.get(node);
+    if (holder == null || journal == 0 || holder.unheardJournal != journal) {
+      throw new RefusedException(Errno.ENOENT, "the journal needs nothing from its backups");
+    }
+    return holder.unheardLast;
+  }
+
   /** The hosts that may have commands of the node which the service lacks. */
   List<Integer> unheardBackups(int node) {
     Holder holder = holders.get(node);
@@ -213,6 +231,10 @@ public final class Delegations {
     allowances.end(node);
     Holder holder = holderOf(node);
     Arrays.stream(of(node).toArray()).forEach(byInode::remove);
+    if (holder.journal != 0 && !holder.unheardBackups().isEmpty()) {
+      holder.unheardJournal = holder.journal;
+      holder.unheardLast = holder.last;
+    }
     holder.closedJournal = holder.journal == 0 ? holder.closedJournal : holder.journal;
     holder.journal = 0;
     holder.setBackups(null);
@@ -228,6 +250,9 @@ public final class Delegations {
       if (holder.backups != null) {
         print.add(holder.backups.toByteString()).add(holder.sentByBackup);
       }
+      if (holder.unheardJournal != 0) {
+        print.add(holder.unheardJournal).add(holder.unheardLast);
+      }
     }
   }
 
@@ -240,7 +265,9 @@ public final class Delegations {
               .setJournal(holder.journal)
               .setLast(holder.last)
               .setIdle(holder.idle)
-              .setClosedJournal(holder.closedJournal);
+              .setClosedJournal(holder.closedJournal)
+              .setUnheardJournal(holder.unheardJournal)
+              .setUnheardLast(holder.unheardLast);
       if (holder.backups != null) {
         record.setBackups(holder.backups).setSentByBackup(holder.sentByBackup);
       }
@@ -264,6 +291,8 @@ public final class Delegations {
     holder.closedJournal = record.getClosedJournal();
     holder.backups = record.hasBackups() ? record.getBackups() : null;
     holder.sentByBackup = record.getSentByBackup();
+    holder.unheardJournal = record.getUnheardJournal();
+    holder.unheardLast = record.getUnheardLast();
     record.getDirectoriesList().forEach(directory -> add(directory, holder.node));
   }
 }

@@ -15,6 +15,9 @@ import io.regionfs.proto.SalvagedFile;
  * Gives names to the files that a host made after the last command that the service has of it, when
  * the host returns after its directories were released. The files go to a new directory in the
  * root, because others may have used their names and directories since.
+ *
+ * <p>A backup of the journal that returns so late does the same, because the host may have lost its
+ * memory. Whoever comes first becomes the home.
  */
 final class SalvageCommand {
   private static final int PRIVATE = 0700;
@@ -35,7 +38,11 @@ final class SalvageCommand {
 
   /** The files exist already, so no quota refuses them. */
   Reply run(Salvage salvage, Stamp now) {
-    long last = inodes.delegations().lastOfClosed(salvage.getNode(), salvage.getJournal());
+    Delegations delegations = inodes.delegations();
+    long last =
+        salvage.getByBackup()
+            ? delegations.lastOfUnheard(salvage.getNode(), salvage.getJournal())
+            : delegations.lastOfClosed(salvage.getNode(), salvage.getJournal());
     Salvaged.Builder result = Salvaged.newBuilder().setLast(last);
     inodes.quotas().enforce(false);
     try {
@@ -71,6 +78,7 @@ final class SalvageCommand {
             .setUid(made.getUid())
             .setGid(made.getGid())
             .setHome(salvage.getHome())
+            .setReplicas(made.getReplicas())
             .build();
     Reply unused = names.create(create, file::getInode, now);
     written(salvage, file);
@@ -98,8 +106,13 @@ final class SalvageCommand {
   /** Only the home knows the size and the times. The leader asks it. */
   private void written(Salvage salvage, SalvagedFile written) {
     Inode file = inodes.find(written.getInode());
-    if (file == null || file.home() != salvage.getHome() || file.layout().hasSeveralParts()) {
-      return; // others have removed or replaced it
+    if (file == null || file.layout().hasSeveralParts()) {
+      return;
+    }
+    // After a fail-over, the new home has what was written. Otherwise others have replaced the
+    // bytes.
+    if (file.home() != salvage.getHome() && !file.layout().isReplicated()) {
+      return;
     }
     inodes.touch(file);
     file.setAtHome(true);
