@@ -115,6 +115,7 @@ final class LayoutModel {
     if (random.nextInt(4) == 0) {
       here = any(cluster.running());
     }
+    lookUpDirectories(here);
     int choice = random.nextInt(100);
     List<ModelFile> usable = usable(here);
     if (usable.isEmpty() || choice < 8) {
@@ -223,6 +224,7 @@ final class LayoutModel {
   // ---- bytes
 
   private void useBytes(ModelFile file) throws Exception {
+    lookUp(file);
     int offset = offset(file);
     switch (random.nextInt(14)) {
       case 0, 1, 2 -> write(file, offset, false);
@@ -323,6 +325,7 @@ final class LayoutModel {
       }
     }
     Host reader = random.nextInt(4) == 0 && file.place != null ? any(cluster.running()) : here;
+    lookUpDirectories(reader);
     if (away != null && layout(file).part(0).upToDate().equals(List.of(away.id()))) {
       // Without its home, stat shows the size that was committed last.
       look(file, () -> file.checkRead(reader, 0, file.image.size() + 1));
@@ -373,7 +376,23 @@ final class LayoutModel {
   // ---- layouts
 
   private Layout layout(ModelFile file) {
-    return here.metadata().attributes(file.inode).layout();
+    Host asker = file.place == null ? file.descriptors.keySet().iterator().next() : here;
+    lookUp(file);
+    return asker.metadata().attributes(file.inode).layout();
+  }
+
+  /** As a kernel does before it uses an inode. This recalls another host's directory. */
+  private void lookUp(ModelFile file) {
+    lookUpDirectories(here);
+    if (file.place != null) {
+      var unused = here.files().inodeOf(file.place.directory(), file.place.name());
+    }
+  }
+
+  private void lookUpDirectories(Host host) {
+    for (int i = 1; i < directories.size(); i++) {
+      var unused = host.files().inodeOf(top, Name.of("d" + i));
+    }
   }
 
   private void changeLayout(ModelFile file) throws Exception {
@@ -464,6 +483,7 @@ final class LayoutModel {
 
   private void endHost(Host victim) throws Exception {
     here = victim;
+    lookUpDirectories(here);
     if (random.nextBoolean()) {
       create(true); // so that the service does not know everything yet
     }
@@ -505,6 +525,7 @@ final class LayoutModel {
     if (setting.copies && !setting.scarce) {
       return;
     }
+    lookUpDirectories(here);
     directories.forEach(directory -> here.files().attributes(directory));
     usable(here).forEach(file -> file.check(here));
   }
@@ -558,6 +579,7 @@ final class LayoutModel {
     }
     victim.start();
     here = any(cluster.running());
+    lookUpDirectories(here);
     for (ModelFile file : lost) {
       if (usable(here).contains(file) && file.image.size() > 0) {
         note("read lost %s", file);
@@ -576,6 +598,7 @@ final class LayoutModel {
   private void checkAll() {
     here = any(cluster.running());
     note("read all files");
+    lookUpDirectories(here);
     usable(here).forEach(file -> file.check(here));
   }
 
