@@ -29,7 +29,6 @@ import io.regionfs.proto.ServiceReport;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

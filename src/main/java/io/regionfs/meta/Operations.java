@@ -23,7 +23,6 @@ import io.regionfs.proto.RemoveXattr;
 import io.regionfs.proto.Rename;
 import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SetXattr;
-import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,5 @@
 package io.regionfs.posix;
 
-
 /** Helpers for threads. */
 public final class Threads {
 
