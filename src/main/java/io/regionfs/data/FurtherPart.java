@@ -13,6 +13,8 @@ import io.regionfs.placement.Placer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.LongSummaryStatistics;
+import java.util.Optional;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -53,9 +55,16 @@ final class FurtherPart {
   /** Where the last component begins. */
   private final long last;
 
+  /** Hosts that could not take a part, although their figures said so. */
+  private final Set<NodeId> failed;
+
   private record Range(long from, long to) {}
 
-  FurtherPart(InodeId inode, ClusterRegions regions, Layout layout) {
+  /**
+   * @param failed hosts that are not asked; gets the one that turns out to be full or away
+   */
+  FurtherPart(InodeId inode, ClusterRegions regions, Layout layout, Set<NodeId> failed) {
+    this.failed = failed;
     this.inode = inode;
     this.regions = regions;
     this.layout = layout;
@@ -79,12 +88,24 @@ final class FurtherPart {
       RegionStat stat = file.stat();
       long from = offset == Growth.AT_END ? stat.size() : offset;
       Range needed = new Range(Math.max(from, last), from + length);
-      long tail = bytesOf(tail(file, needed.from));
-      NodeId target = choose(tail, length - stat.allocatedBytes());
-      split(file, needed, target, stat.allocatedBytes());
+      long held = heldByLast();
+      long tail = bytesOf(tail(file, start(file, needed, held, 0)));
+      split(file, needed, choose(tail, length - stat.allocatedBytes()), held);
     } catch (PartFailure e) {
       throw e.failure();
     }
+  }
+
+  private IntStream lastParts() {
+    return IntStream.range(0, layout.parts().size()).filter(at -> layout.part(at).start() == last);
+  }
+
+  /** The memory of the last component. */
+  private long heldByLast() {
+    return lastParts()
+        .mapToObj(part -> layout.part(part).primary())
+        .mapToLong(host -> regions.at(host).stat(inode, host).allocatedBytes())
+        .sum();
   }
 
   /**
@@ -96,7 +117,7 @@ final class FurtherPart {
     for (ClusterNode node : nodes) {
       room += layout.partOf(node.id()) >= 0 ? node.capacityBytes() : node.freeBytes();
     }
-    List<NodeId> hosts = Placer.among(nodes).except(layout.hosts()).emptiest(1, tail);
+    List<NodeId> hosts = Placer.among(nodes).except(layout.hosts()).except(failed).emptiest(1, tail);
     require(!hosts.isEmpty() && missing <= room, "the other hosts have no room");
     return hosts.get(0);
   }
@@ -108,8 +129,13 @@ final class FurtherPart {
       for (NodeId host : layout.primaries()) {
         fenced.add(regions.at(host).fence(inode, host, next));
       }
-      commit(file, start(file, needed, fenced, held), target);
-      done = true;
+      long start = start(file, needed, held, room(fenced));
+      if (fenced.get(Parts.FIRST).limited()) { // only a part in the layout gets memory then
+        start = behind(tail(file, start), start);
+        require(start < needed.to, "under a quota, its bytes cannot go to a new part");
+      }
+      require(start < Math.max(needed.to, last + held), "the bytes cannot go to a new part");
+      done = commit(file, start, target);
     } catch (FsException e) {
       done = e.errno() == Errno.ESTALE && fenced.isEmpty(); // another host was first
       if (e.errno() != Errno.ESTALE) {
@@ -122,27 +148,60 @@ final class FurtherPart {
     }
   }
 
-  /** Where the new part begins: a little before the present hosts are full. */
-  private long start(Region file, Range needed, List<Fenced> fenced, long held) {
+  /** How many more bytes the last component has room for. */
+  private long room(List<Fenced> fenced) {
     LongSummaryStatistics free =
-        IntStream.range(0, fenced.size())
-            .filter(part -> layout.part(part).start() == last)
-            .mapToLong(part -> fenced.get(part).freeBytes())
-            .summaryStatistics();
-    long room = Math.max(0, free.getMin() - layout.stripeBytes()) * free.getCount();
-    long slack = Math.min(MOST_SLACK_BYTES, (held + room) / SLACK_SHARE);
-    long start = Math.min(needed.to - 1, needed.from + room) - slack;
-    start = Math.max(last + PAGE_BYTES, start / PAGE_BYTES * PAGE_BYTES);
-    if (fenced.get(Parts.FIRST).limited()) { // only a part in the layout gets memory under a quota
-      for (Range range : tail(file, start)) {
-        start = (range.to + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
-      }
-    }
-    require(start < needed.to, "the bytes cannot go to a new part");
-    return start;
+        lastParts().mapToLong(part -> fenced.get(part).freeBytes()).summaryStatistics();
+    return Math.max(0, free.getMin() - layout.stripeBytes()) * free.getCount();
   }
 
-  private void commit(Region file, long start, NodeId target) {
+  /**
+   * Where the new part begins: a little before the present hosts would be full if the file had no
+   * holes. So all holes that they keep can still be filled, in whatever order the pages of a
+   * mapping are written back. If much of the file lies behind that place, the file is sparse, and
+   * the part begins where the memory is needed.
+   */
+  private long start(Region file, Range needed, long held, long room) {
+    long slack = Math.min(MOST_SLACK_BYTES, (held + room) / SLACK_SHARE);
+    long filled = last + held + room;
+    long dense = pageInLast(Math.min(filled, Math.max(needed.to - 1, last + held)) - slack);
+    if (rangesFrom(file, dense, Math.min(MOST_TAIL_BYTES, held / 2)).isPresent()) {
+      return dense;
+    }
+    return pageInLast(Math.min(needed.to - 1, Math.max(needed.from + room, filled)) - slack);
+  }
+
+  /** The last component keeps at least one page. */
+  private long pageInLast(long offset) {
+    return Math.max(last + PAGE_BYTES, offset / PAGE_BYTES * PAGE_BYTES);
+  }
+
+  private static long behind(List<Range> tail, long start) {
+    return tail.isEmpty()
+        ? start
+        : (tail.get(tail.size() - 1).to + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+  }
+
+  /** Returns false if the target is full or away. */
+  private boolean commit(Region file, long start, NodeId target) {
+    try {
+      makePart(file, start, target);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EIO) {
+        throw e;
+      }
+      LOG.debug("file {} does not go on at node {}: {}", inode, target, e.getMessage());
+      failed.add(target);
+      return false;
+    }
+    regions.changeLayout(inode, layout.withComponent(start, List.of(target)));
+    LOG.info("file {} goes on at node {} from byte {}", inode, target, start);
+    long rest = Region.MAX_SIZE - 1 - start;
+    SizeChange.tryTo(() -> file.allocate(FallocateMode.PUNCH_HOLE, start, rest));
+    return true;
+  }
+
+  private void makePart(Region file, long start, NodeId target) {
     try (Region part = regions.at(target).open(inode, target, true, next);
         TransferBuffer buffer = regions.newBuffer(BUFFER_BYTES)) {
       long free = regions.at(target).fence(inode, target, next).freeBytes();
@@ -154,11 +213,7 @@ final class FurtherPart {
       for (Range range : tail) {
         copy.copyAll(range.from, range.to);
       }
-      regions.changeLayout(inode, layout.withComponent(start, List.of(target)));
     }
-    LOG.info("file {} goes on at node {} from byte {}", inode, target, start);
-    long rest = Region.MAX_SIZE - 1 - start;
-    SizeChange.tryTo(() -> file.allocate(FallocateMode.PUNCH_HOLE, start, rest));
   }
 
   private void undo(NodeId target) {
@@ -169,18 +224,24 @@ final class FurtherPart {
     }
   }
 
-  /** The ranges from an offset on that are no holes. */
   private static List<Range> tail(Region file, long offset) {
+    return rangesFrom(file, offset, MOST_TAIL_BYTES).orElseThrow(() -> refusal("too much follows"));
+  }
+
+  /** The ranges from an offset on that are no holes. Empty if they are too many or too long. */
+  private static Optional<List<Range>> rangesFrom(Region file, long offset, long mostBytes) {
     List<Range> ranges = new ArrayList<>();
     long bytes = 0;
     for (long at = RegionCopy.next(file, offset, false, -1); at >= 0; ) {
       long end = RegionCopy.next(file, at, true, at);
       ranges.add(new Range(at, end));
       bytes += end - at;
-      require(bytes <= MOST_TAIL_BYTES && ranges.size() <= MOST_TAIL_RANGES, "too much follows");
+      if (bytes > mostBytes || ranges.size() > MOST_TAIL_RANGES) {
+        return Optional.empty();
+      }
       at = RegionCopy.next(file, end, false, -1);
     }
-    return ranges;
+    return Optional.of(ranges);
   }
 
   private static long bytesOf(List<Range> ranges) {
@@ -189,7 +250,11 @@ final class FurtherPart {
 
   private static void require(boolean condition, String otherwise) {
     if (!condition) {
-      throw new FsException(Errno.ENOSPC, "the file gets no further part: " + otherwise);
+      throw refusal(otherwise);
     }
+  }
+
+  private static FsException refusal(String why) {
+    return new FsException(Errno.ENOSPC, "the file gets no further part: " + why);
   }
 }

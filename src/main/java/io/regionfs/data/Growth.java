@@ -6,6 +6,8 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.placement.Placer;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +34,7 @@ final class Growth {
   private final ClusterRegions regions;
   private final long offset;
   private final long length;
+  private final Set<NodeId> failed = new HashSet<>();
   private int moves;
   private int changes;
 
@@ -55,7 +58,7 @@ final class Growth {
     try {
       Layout layout = afterMoves();
       if (layout.primaries().equals(known.primaries()) && !move(layout, full.part())) {
-        new FurtherPart(inode, regions, layout).add(full.part(), offset, length);
+        new FurtherPart(inode, regions, layout, failed).add(full.part(), offset, length);
       }
       return layoutNow();
     } catch (FsException e) {

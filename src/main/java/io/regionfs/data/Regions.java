@@ -47,7 +47,7 @@ public interface Regions extends AutoCloseable {
   }
 
   /**
-   * @param freeBytes of the region's host
+   * @param freeBytes of the region's host; 0 while it is being drained
    * @param limited whether a quota limits the file's memory
    */
   record Fenced(long freeBytes, boolean limited) {}

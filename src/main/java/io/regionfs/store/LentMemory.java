@@ -393,7 +393,7 @@ public final class LentMemory implements Regions {
     LentRegion region = find(inode);
     boolean limited = host.allowances().isLimited(region.lentSlot());
     region.layoutFence().raise(layoutVersion);
-    return new Fenced(Math.max(0, host.budget().limitBytes() - host.budget().usedBytes()), limited);
+    return new Fenced(Math.max(0, offeredBytes() - host.budget().usedBytes()), limited);
   }
 
   @Override

@@ -10,6 +10,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.HomeCall;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
@@ -148,6 +149,56 @@ class FurtherPartTest {
     assertBlocks(ones, atOne, 14);
   }
 
+  /** As the kernel writes back the pages of a mapping. */
+  @Test
+  void blocksThatComeOutOfOrderFindRoom() {
+    atOne.truncate(18 * MIB);
+    for (int i : new int[] {0, 1, 2, 3, 4, 5, 6, 7, 14, 15, 16, 17, 8, 9, 10, 11, 12, 13}) {
+      others.write(elsewhere, (long) i * MIB, block(i));
+    }
+
+    assertBlocks(ones, atOne, 18);
+  }
+
+  @Test
+  void aSparseFileGoesOnWhereItNeedsMemory() {
+    long hole = 1L << 30;
+    atOne.truncate(hole);
+    for (int i = 0; i < 28; i++) {
+      assertThat(others.append(elsewhere, block(i))).isEqualTo(hole + (long) i * MIB);
+    }
+
+    assertThat(layout().part(1).start()).isGreaterThan(hole + 9 * MIB);
+  }
+
+  @Test
+  void aHostThatIsFullByNowIsPassedOver() {
+    appendBlocks(0, 10);
+    try (Region ballast = fourth.open(new InodeId(100 + THREE.value()), THREE, false)) {
+      ballast.allocate(FallocateMode.ALLOCATE, 0, MovingHomes.MEMORY_BYTES - FREE + MIB);
+    }
+    homes.freezeFigures();
+    try (Region ballast = fourth.open(new InodeId(100 + TWO.value()), TWO, false)) {
+      ballast.allocate(FallocateMode.ALLOCATE, 0, MovingHomes.MEMORY_BYTES);
+    }
+
+    appendBlocks(10, 11);
+
+    assertThat(layout().primaries()).containsExactly(ONE, THREE);
+    assertBlocks(ones, atOne, 11);
+  }
+
+  @Test
+  void aHostThatIsBeingDrainedGetsNoPart() throws Exception {
+    appendBlocks(0, 10);
+    for (NodeId host : List.of(TWO, THREE)) {
+      var unused = homes.call(host, HomeCall.newBuilder().setTakeNoFiles(true).build());
+    }
+
+    assertThatThrownBy(() -> appendBlocks(10, 11)).hasMessageContaining("ENOSPC");
+    assertThat(layout().parts()).hasSize(1);
+  }
+
   @Test
   void hostsThatAppendAtOnceLoseNothing() {
     int length = 100_000;
@@ -184,6 +235,17 @@ class FurtherPartTest {
 
     assertThat(elsewhere.stat().size()).isEqualTo(25L * MIB);
     assertThat(elsewhere.stat().allocatedBytes()).isEqualTo(25L * MIB);
+  }
+
+  @Test
+  void fallocateFromTheStartOfAWrittenFileFillsThePool() {
+    appendBlocks(0, 8);
+    for (int size = 12; size <= 28; size += 4) {
+      elsewhere.allocate(FallocateMode.ALLOCATE, 0, (long) size * MIB);
+    }
+
+    assertThat(elsewhere.stat().allocatedBytes()).isEqualTo(28L * MIB);
+    assertBlocks(ones, atOne, 8);
   }
 
   @Test

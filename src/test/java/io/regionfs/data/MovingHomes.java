@@ -263,7 +263,7 @@ final class MovingHomes implements AutoCloseable {
 
     @Override
     public List<ClusterNode> recentNodes() {
-      return homes.values().stream().filter(home -> home.alive).map(MovingHomes::node).toList();
+      return livingNodes();
     }
   }
 
@@ -314,6 +314,17 @@ final class MovingHomes implements AutoCloseable {
     return new Service(NodeId.NONE).change(file, next, false);
   }
 
+  private volatile @Nullable List<ClusterNode> frozen;
+
+  /** From now on, programs see the hosts as they are now. */
+  void freezeFigures() {
+    frozen = livingNodes();
+  }
+
+  private List<ClusterNode> livingNodes() {
+    return homes.values().stream().filter(home -> home.alive).map(MovingHomes::node).toList();
+  }
+
   private Metadata metadata() {
     return (Metadata)
         Proxy.newProxyInstance(
@@ -322,11 +333,7 @@ final class MovingHomes implements AutoCloseable {
             (proxy, method, arguments) ->
                 switch (method.getName()) {
                   case "node" -> node(home((NodeId) arguments[0]));
-                  case "recentNodes" ->
-                      homes.values().stream()
-                          .filter(home -> home.alive)
-                          .map(MovingHomes::node)
-                          .toList();
+                  case "recentNodes" -> frozen != null ? frozen : livingNodes();
                   case "sync" -> null;
                   case "changeLayout" ->
                       changeLayout((InodeId) arguments[0], (Layout) arguments[1]);
