@@ -7,6 +7,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.model.StaleLayoutException;
@@ -96,9 +97,7 @@ public final class ClusterRegions implements Regions {
       for (ReplicaSet part : layout.parts()) {
         NodeId host = part.primary();
         boolean mayBeNew = unwritten != null && unwritten.roleOf(host) == ReplicaSet.Role.PRIMARY;
-        parts.add(
-            PartFailure.at(
-                parts.size(), () -> at(host).open(inode, host, mayBeNew, layout.version())));
+        parts.add(PartFailure.at(parts.size(), () -> openPart(inode, layout, host, mayBeNew)));
       }
     } catch (RuntimeException e) {
       parts.forEach(Region::close);
@@ -107,6 +106,22 @@ public final class ClusterRegions implements Regions {
     return parts.size() == 1
         ? parts.get(0)
         : new MultipartRegion(new Parts(layout, parts), this::areAllUpgraded);
+  }
+
+  /**
+   * If this host has lost a part, the others can still be used. A remote region fails only when an
+   * operation needs it.
+   */
+  @SuppressWarnings("MustBeClosedChecker") // closed by the caller
+  private Region openPart(InodeId inode, Layout layout, NodeId host, boolean mayBeNew) {
+    try {
+      return at(host).open(inode, host, mayBeNew, layout.version());
+    } catch (NotPrimaryException e) {
+      if (mayBeNew || !host.equals(self) || host.equals(layout.home())) {
+        throw e;
+      }
+      return remote.open(inode, host, false, layout.version());
+    }
   }
 
   void changeLayout(InodeId inode, Layout next) {

@@ -117,7 +117,8 @@ final class FurtherPart {
     for (ClusterNode node : nodes) {
       room += layout.partOf(node.id()) >= 0 ? node.capacityBytes() : node.freeBytes();
     }
-    List<NodeId> hosts = Placer.among(nodes).except(layout.hosts()).except(failed).emptiest(1, tail);
+    List<NodeId> hosts =
+        Placer.among(nodes).except(layout.hosts()).except(failed).emptiest(1, tail);
     require(!hosts.isEmpty() && missing <= room, "the other hosts have no room");
     return hosts.get(0);
   }

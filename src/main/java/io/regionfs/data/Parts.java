@@ -85,15 +85,6 @@ record Parts(Layout layout, List<Region> regions) {
 
   /** The size of the first part, the memory of all, and the latest times. */
   static RegionStat sum(List<RegionStat> parts) {
-    RegionStat sum = parts.get(FIRST);
-    for (RegionStat one : parts.subList(1, parts.size())) {
-      sum =
-          new RegionStat(
-              sum.size(),
-              sum.allocatedBytes() + one.allocatedBytes(),
-              one.mtime().isAfter(sum.mtime()) ? one.mtime() : sum.mtime(),
-              one.ctime().isAfter(sum.ctime()) ? one.ctime() : sum.ctime());
-    }
-    return sum;
+    return parts.stream().reduce(RegionStat::withOtherPart).orElseThrow();
   }
 }

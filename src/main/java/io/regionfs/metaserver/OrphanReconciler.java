@@ -1,8 +1,13 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Namespace.Unsettled;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.model.Errno;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.RegionStat;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Operation;
@@ -192,12 +197,46 @@ final class OrphanReconciler implements AutoCloseable {
       LOG.debug("Inode {} cannot be settled: {}", file.inode(), reply.getDetail());
       return 0;
     }
-    Settle.Builder values =
+    Settle first =
         unwritten
-            ? Settle.newBuilder().setMtime(known.getMtime()).setCtime(known.getCtime())
-            : reply.getHome().getStat().toBuilder();
-    Operation settle = Operation.newBuilder().setSettle(values.setInode(file.inode())).build();
+            ? Settle.newBuilder().setMtime(known.getMtime()).setCtime(known.getCtime()).build()
+            : reply.getHome().getStat();
+    RegionStat all = withOtherParts(Messages.regionStat(first), known, stat, silent);
+    if (all == null) {
+      return 0;
+    }
+    Settle values = Messages.settle(new InodeId(file.inode()), all);
+    Operation settle = Operation.newBuilder().setSettle(values).build();
     return proposals.proposeIf(settle, () -> isUndisturbed(file)) ? 1 : 0;
+  }
+
+  /**
+   * Adds the memory and the times of the file's other parts, except lost ones.
+   *
+   * @param silent gets the host of a part that cannot tell now; the result is null then
+   */
+  private @Nullable RegionStat withOtherParts(
+      RegionStat first, Attributes file, HomeCall stat, Set<Integer> silent)
+      throws InterruptedException {
+    RegionStat all = first;
+    for (NodeId primary : Messages.layout(file).primaries()) {
+      int host = primary.value();
+      if (host == file.getHome()) {
+        continue;
+      }
+      Reply reply =
+          silent.contains(host)
+              ? null
+              : nodes.call(host, Request.newBuilder().setHome(stat), ATTEMPT);
+      if (reply == null || reply.getErrno() == Errno.EAGAIN.code()) {
+        silent.add(host);
+        return null;
+      }
+      if (reply.getHome().hasStat()) {
+        all = all.withOtherPart(Messages.regionStat(reply.getHome().getStat()));
+      }
+    }
+    return all;
   }
 
   private boolean isUndisturbed(Unsettled file) {

@@ -1,0 +1,75 @@
+package io.regionfs.daemon;
+
+import static io.regionfs.daemon.FileImage.PAGE;
+import static io.regionfs.daemon.ModelFile.CALLER;
+import static io.regionfs.daemon.ModelFile.O_RDWR;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.daemon.InProcessCluster.Host;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A file of two stripes that loses its second part, or its writer. */
+class HurtPartsTest {
+  private static final int MEMORY_BYTES = 2 << 20;
+  private static final int STRIPE = 64 << 10;
+  private static final List<String> OPTIONS = List.of("nopassthrough", "dirsync");
+
+  private final InProcessCluster cluster = new InProcessCluster();
+  private Host home;
+  private Host second;
+  private ModelFile file;
+
+  HurtPartsTest() throws IOException {}
+
+  @BeforeEach
+  void makeFile(@TempDir Path directory) throws Exception {
+    home = cluster.add(directory, MEMORY_BYTES, OPTIONS);
+    second = cluster.add(directory, MEMORY_BYTES, OPTIONS);
+    byte[] attribute = "user.regionfs.stripe".getBytes(UTF_8);
+    home.files().setXattr(InodeId.ROOT, attribute, "2x64K".getBytes(UTF_8), 0, CALLER);
+    ModelFile.Place place = new ModelFile.Place(InodeId.ROOT, Name.of("f"));
+    InodeId inode = home.files().makeFile(InodeId.ROOT, place.name(), 0666, CALLER).inode();
+    file = new ModelFile(inode, place);
+    file.write(home, 0, new byte[] {1, 2, 3}, false);
+    assertThat(home.files().attributes(inode).layout().primaries())
+        .containsExactly(home.id(), second.id());
+  }
+
+  @AfterEach
+  void close() {
+    cluster.close();
+  }
+
+  @Test
+  void theHostThatHasLostItsPartReadsTheOther() throws Exception {
+    second.stop();
+    second.loseMemory();
+    second.start();
+
+    assertThat(file.read(second, 0, PAGE)).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void theMemoryOfAllPartsCountsWhenTheWriterHasDied(@TempDir Path directory) throws Exception {
+    Host writer = cluster.add(directory, MEMORY_BYTES, OPTIONS);
+    file.descriptors.put(writer, writer.files().open(file.inode, O_RDWR, CALLER));
+    file.use(writer, O_RDWR, open -> open.allocate(FallocateMode.ALLOCATE, 0, 4 * STRIPE));
+
+    writer.kill();
+    cluster.endLease(writer);
+
+    cluster.eventually(
+        () -> assertThat(cluster.metadata().attributes(file.inode).atHome()).isFalse());
+    assertThat(home.files().attributes(file.inode).allocatedBytes()).isEqualTo(4 * STRIPE);
+  }
+}
