@@ -98,14 +98,12 @@ final class LibraryCalls implements AutoCloseable {
     return record.hasRemaining() ? "unknown SHORT " + written : "done";
   }
 
-  /** A region of a file with copies cannot be written, and a striped file is no region. */
   private void block(Random random) throws IOException {
-    boolean asRegion = job.place() != Place.STRIPED && random.nextBoolean();
+    boolean asRegion = random.nextBoolean();
     int own = writer - 1 + writers * random.nextInt(1 + BLOCKS / writers);
     if (own < BLOCKS && random.nextBoolean()) {
       int version = versions.merge(own, 1, Integer::sum);
-      boolean byRegion = asRegion && job.place() != Place.COPIED;
-      call("write " + own + " " + version, () -> write(own, version, byRegion));
+      call("write " + own + " " + version, () -> write(own, version, asRegion));
     } else {
       int block = random.nextInt(BLOCKS);
       call("read " + block, () -> read(block, asRegion));
@@ -181,7 +179,7 @@ final class LibraryCalls implements AutoCloseable {
   @SuppressWarnings("MustBeClosedChecker") // closed with this object
   private Region region() throws IOException {
     if (region == null) {
-      region = job.place() == Place.COPIED ? Region.open(path) : Region.open(path, READ, WRITE);
+      region = Region.open(path, READ, WRITE);
     }
     return region;
   }

@@ -14,13 +14,12 @@ enum Place {
   /** Files are spread over all hosts. */
   STRIPED;
 
-  /** Changes of a striped file's size are not atomic, so its programs make none. */
   List<Work> works() {
     return switch (this) {
       case COPIED -> List.copyOf(EnumSet.complementOf(EnumSet.of(Work.ATOMIC, Work.FILL)));
       case PLAIN -> List.copyOf(EnumSet.range(Work.APPEND, Work.CACHED));
       case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL);
-      case STRIPED -> List.of(Work.BLOCKS);
+      case STRIPED -> List.of(Work.APPEND, Work.BLOCKS);
     };
   }
 
