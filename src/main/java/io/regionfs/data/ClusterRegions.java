@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * host for its own parts, and the fabric for the others.
  */
 public final class ClusterRegions implements Regions {
+  private static final long ORDINARY_FILE_BYTES = 256 << 20;
+
   private final NodeId self;
   private final Regions local;
   private final Regions remote;
@@ -213,7 +215,7 @@ public final class ClusterRegions implements Regions {
 
   @Override
   public boolean isSoonOutgrown() {
-    return local.isSoonOutgrown()
+    return local.freeBytes() < ORDINARY_FILE_BYTES
         && !Placer.among(metadata.recentNodes()).except(List.of(self)).emptiest(1, 0).isEmpty();
   }
 

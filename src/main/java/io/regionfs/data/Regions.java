@@ -132,6 +132,11 @@ public interface Regions extends AutoCloseable {
     return true;
   }
 
+  /** The memory that this host offers and that no file uses. */
+  default long freeBytes() {
+    return Long.MAX_VALUE;
+  }
+
   /**
    * Whether this host has so little memory left that an ordinary file can use it up, while another
    * host could take the rest.

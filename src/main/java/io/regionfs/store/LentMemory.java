@@ -58,7 +58,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class LentMemory implements Regions {
   private static final Logger LOG = LoggerFactory.getLogger(LentMemory.class);
-  private static final long ORDINARY_FILE_BYTES = 256 << 20;
 
   private static final int MOST_DEPARTURES = 4096;
 
@@ -652,12 +651,12 @@ public final class LentMemory implements Regions {
 
   @Override
   public boolean hasRoomToGrow() {
-    return offeredBytes() - host.budget().usedBytes() >= host.budget().limitBytes() / 4;
+    return freeBytes() >= host.budget().limitBytes() / 4;
   }
 
   @Override
-  public boolean isSoonOutgrown() {
-    return offeredBytes() - host.budget().usedBytes() < ORDINARY_FILE_BYTES;
+  public long freeBytes() {
+    return offeredBytes() - host.budget().usedBytes();
   }
 
   /** While this host is being drained, new files and files that move go to other hosts. */

@@ -16,6 +16,7 @@ import io.regionfs.proto.Exposure;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.InodeList;
+import io.regionfs.proto.JournalCall;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.ReadFiles;
 import io.regionfs.proto.Seek;
@@ -134,6 +135,8 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setRenumberCopy(1),
             HomeCallSender.to(1).setReportLost(InodeList.getDefaultInstance()),
             HomeCallSender.to(1).setAdoptCopy(AdoptCopy.getDefaultInstance()),
+            HomeCallSender.to(1).setFence(1),
+            HomeCallSender.to(1).setJournal(JournalCall.getDefaultInstance()),
             HomeCallSender.to(1).setReplaceLost(Ping.getDefaultInstance()));
     Set<HomeCall.CallCase> untried = EnumSet.allOf(HomeCall.CallCase.class);
     for (HomeCall.Builder change : changes) {

@@ -11,6 +11,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.testing.TimedOut;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -18,6 +19,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -74,6 +76,14 @@ class NameInvalidatorTest {
 
   private List<String> walk(InodeId directory) {
     caches.checkNames(directory, () -> true);
+    // A walk does not wait for a slow notice if the names are right.
+    long start = System.nanoTime();
+    while (caches.droppingPages() > 0) {
+      if (System.nanoTime() - start > 30 * SECOND) {
+        throw new TimedOut("the notices are still being sent");
+      }
+      LockSupport.parkNanos(100_000);
+    }
     return notices();
   }
 
