@@ -5,6 +5,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.FileType;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,6 +43,8 @@ public final class FileMessages {
    * @param unsettled whether a file was opened for writing since its size was reported
    * @param parts of a file with several parts and backups: of each, the primary and the backups in
    *     sync
+   * @param emptyParts of a file with several parts: the indexes of those that are known to have no
+   *     offset below its size. Never the first, which has the size
    */
   public record Entry(
       int directory,
@@ -57,7 +60,8 @@ public final class FileMessages {
       List<Long> stripeHosts,
       List<Long> copyHosts,
       boolean unsettled,
-      List<List<Long>> parts)
+      List<List<Long>> parts,
+      List<Integer> emptyParts)
       implements Json.Tuple {
 
     /** The hosts of the file's parts, without the offsets at which the parts begin. */
@@ -73,6 +77,18 @@ public final class FileMessages {
               : parts.stream()
                   .map(hosts -> part(hosts.get(0), hosts.subList(1, hosts.size())))
                   .toList());
+    }
+
+    /** As {@link #hosts}, without the parts that are not needed to read the file. */
+    public Layout hostsOfBytes() {
+      List<ReplicaSet> all = hosts().parts();
+      return new Layout(
+          0,
+          0,
+          IntStream.range(0, all.size())
+              .filter(part -> !emptyParts.contains(part))
+              .mapToObj(all::get)
+              .toList());
     }
 
     private ReplicaSet part(long primary, List<Long> backups) {

@@ -50,6 +50,11 @@ final class FindCommand implements Callable<Integer> {
   private boolean away;
 
   @Option(
+      names = "--empty-part",
+      description = "Files that are whole, but cannot grow: a part without bytes is lost or away.")
+  private boolean emptyPart;
+
+  @Option(
       names = {"-0", "--null"},
       description = "End each path with a NUL byte instead of a line end.")
   private boolean nul;
@@ -65,9 +70,11 @@ final class FindCommand implements Callable<Integer> {
   /** The number of files by the names of hosts that are away. */
   private final Map<String, Integer> notListed = new TreeMap<>();
 
+  private int wholeNotListed;
+
   @Override
   public Integer call() throws IOException {
-    if (!lost && !away && spec != null) {
+    if (!lost && !away && !emptyPart && spec != null) {
       throw new ParameterException(spec.commandLine(), "say what to find: --lost or --away");
     }
     MountedPath root = MountedPath.ofDirectory(directory);
@@ -82,11 +89,16 @@ final class FindCommand implements Callable<Integer> {
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }
-    if (!notListed.isEmpty() && spec != null) {
+    if (spec != null) {
       PrintWriter err = spec.commandLine().getErr();
       notListed.forEach(
           (host, files) ->
               err.println(host + " is away with " + files + " files: --away lists them"));
+      if (wholeNotListed > 0) {
+        err.println(
+            (wholeNotListed == 1 ? "1 whole file has" : wholeNotListed + " whole files have")
+                + " an empty part that is lost or away: see --empty-part");
+      }
       err.flush();
     }
     return Main.DONE;
@@ -94,8 +106,10 @@ final class FindCommand implements Callable<Integer> {
 
   private void found(UnreadableFiles.Unreadable one, OutputStream out) {
     boolean isLost = one.health() == FileHealth.LOST;
-    if (isLost ? lost : away) {
+    if (one.whole() ? emptyPart : (isLost ? lost : away)) {
       print(one.file(), out);
+    } else if (one.whole()) {
+      wholeNotListed++;
     } else if (!isLost) {
       notListed.merge(one.host(), 1, Integer::sum);
     }

@@ -16,15 +16,19 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** Picks the files that cannot be read, by asking the hosts that should have their bytes. */
+/**
+ * Picks the files with a part that cannot be read, by asking the hosts that should have their
+ * bytes.
+ */
 final class UnreadableFiles {
   private static final int TOGETHER = 5000;
 
   /**
    * @param health {@link FileHealth#AWAY} or {@link FileHealth#LOST}
    * @param host the name of a host that is away with the file; empty if the file is lost
+   * @param whole only parts without bytes are hurt: the file can be read, but cannot grow into them
    */
-  record Unreadable(TreeWalk.Found file, FileHealth health, String host) {}
+  record Unreadable(TreeWalk.Found file, FileHealth health, String host, boolean whole) {}
 
   private final Function<FileMessages.FindMissing, FileMessages.Missing> missing;
   private final Consumer<Unreadable> each;
@@ -99,11 +103,17 @@ final class UnreadableFiles {
 
   private void decide(TreeWalk.Found found, Map<Long, Set<Long>> lostAt) {
     FileMessages.Entry file = found.entry();
-    FileHealth.Verdict verdict = FileHealth.of(file.hosts(), host -> bytes(file, host, lostAt));
+    Function<NodeId, Bytes> bytes = host -> bytes(file, host, lostAt);
+    FileHealth.Verdict ofBytes = FileHealth.of(file.hostsOfBytes(), bytes);
+    boolean whole = ofBytes.health().isReadable();
+    FileHealth.Verdict verdict = whole ? FileHealth.of(file.hosts(), bytes) : ofBytes;
     if (!verdict.health().isReadable()) {
       each.accept(
           new Unreadable(
-              found, verdict.health(), away.getOrDefault((long) verdict.host().value(), "")));
+              found,
+              verdict.health(),
+              away.getOrDefault((long) verdict.host().value(), ""),
+              whole));
     }
   }
 }

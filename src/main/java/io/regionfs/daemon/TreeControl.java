@@ -19,6 +19,7 @@ import io.regionfs.rpc.RpcTransport;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /**
  * Answers commands that look at many files. The caller walks through the tree, and asks for some
@@ -83,7 +84,15 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
         attributes.getAtHome(),
         layout.hasSeveralParts() && !backups.isEmpty()
             ? layout.parts().stream().map(part -> hosts(part.upToDate())).toList()
-            : List.of());
+            : List.of(),
+        attributes.getAtHome() ? List.of() : emptyParts(layout, attributes.getSize()));
+  }
+
+  private static List<Integer> emptyParts(Layout layout, long size) {
+    return IntStream.range(1, layout.parts().size())
+        .filter(part -> layout.bytesIn(part, size) == 0)
+        .boxed()
+        .toList();
   }
 
   FileMessages.Missing missing(FileMessages.FindMissing request) {
@@ -114,7 +123,9 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
 
   private static String cure(Errno errno, ClusterNode node) {
     return switch (errno) {
-      case ENOTEMPTY -> ": first remove the files that 'regionfs find --away' lists";
+      case ENOTEMPTY ->
+          ": first remove the files that 'regionfs find --away' lists, and replace those that"
+              + " 'regionfs find --empty-part' lists by copies";
       case EBUSY ->
           node.alive() ? ": unmount it first" : " ('regionfs meta release " + node.name() + "')";
       default -> "";

@@ -112,6 +112,25 @@ public record Layout(long version, long stripeBytes, List<ReplicaSet> parts) {
     return next < startOrEnd(end) ? next : -1;
   }
 
+  /** How many of the offsets below a size belong to the part. */
+  public long bytesIn(int part, long size) {
+    long start = parts.get(part).start();
+    int first = firstOfComponent(part);
+    int end = endOfComponentAt(start);
+    long limit = Math.max(start, Math.min(size, startOrEnd(end)));
+    return end - first == 1
+        ? limit - start
+        : stripedBelow(limit, part - first, end - first)
+            - stripedBelow(start, part - first, end - first);
+  }
+
+  /** How many offsets below a limit one of {@code count} parts has, if they are striped from 0. */
+  private long stripedBelow(long limit, int index, int count) {
+    long whole = limit / stripeBytes;
+    long stripes = whole / count + (index < whole % count ? 1 : 0);
+    return stripes * stripeBytes + (index == whole % count ? limit % stripeBytes : 0);
+  }
+
   /** The index after the last part of the component that has this offset. */
   private int endOfComponentAt(long offset) {
     int end = parts.size();

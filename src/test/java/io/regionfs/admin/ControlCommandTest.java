@@ -57,8 +57,9 @@ class ControlCommandTest {
                 List.of(2L, 3L),
                 List.of(4L),
                 true,
+                List.of(),
                 List.of()));
-    same(FileMessages.Listing.class, listing.replace("true]", "true,[[2,4],[3]]]"));
+    same(FileMessages.Listing.class, listing.replace("true]", "true,[[2,4],[3]],[1]]"));
     same(FileMessages.FindMissing.class, "{'home':2,'inodes':[5]}");
     same(FileMessages.Missing.class, "{'missing':[5]}");
     same(FileMessages.Missing.class, "{'missing':[],'away':'b'}");

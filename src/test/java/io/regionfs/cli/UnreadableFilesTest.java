@@ -18,7 +18,14 @@ class UnreadableFilesTest {
   private final UnreadableFiles files =
       new UnreadableFiles(
           UnreadableFilesTest::missing,
-          one -> found.add((one.file().path() + ": " + one.health() + " " + one.host()).strip()));
+          one ->
+              found.add(
+                  (one.file().path()
+                          + (one.whole() ? ": whole, " : ": ")
+                          + one.health()
+                          + " "
+                          + one.host())
+                      .strip()));
   private long inode;
 
   private static FileMessages.Missing missing(FileMessages.FindMissing asked) {
@@ -45,11 +52,12 @@ class UnreadableFilesTest {
                 List.of(),
                 List.of(copies),
                 unsettled,
+                List.of(),
                 List.of())));
   }
 
   /** A file with several parts. Each is given as its primary and its backups. */
-  private void parts(String path, List<List<Long>> parts) {
+  private void parts(String path, List<List<Long>> parts, Integer... empty) {
     List<Long> primaries = parts.stream().map(part -> part.get(0)).toList();
     List<Long> backups = parts.stream().flatMap(part -> part.stream().skip(1)).toList();
     int type = FileType.FILE_TYPE_FILE_VALUE;
@@ -70,7 +78,18 @@ class UnreadableFilesTest {
                 primaries,
                 backups,
                 false,
-                backups.isEmpty() ? List.of() : parts)));
+                backups.isEmpty() ? List.of() : parts,
+                List.of(empty))));
+  }
+
+  @Test
+  void aPartWithoutBytesLosesNoFile() {
+    parts("small", List.of(List.of(WELL), List.of(EMPTIED)), 1);
+    parts("waits", List.of(List.of(WELL), List.of(DOWN)), 1);
+    parts("comes back", List.of(List.of(WELL), List.of(DOWN), List.of(EMPTIED)), 2);
+    files.finish();
+    assertThat(found)
+        .containsExactly("small: whole, LOST", "waits: whole, AWAY c", "comes back: AWAY c");
   }
 
   @Test

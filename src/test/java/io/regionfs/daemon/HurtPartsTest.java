@@ -6,6 +6,7 @@ import static io.regionfs.daemon.ModelFile.O_RDWR;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.admin.FileMessages;
 import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
@@ -48,6 +49,27 @@ class HurtPartsTest {
   @AfterEach
   void close() {
     cluster.close();
+  }
+
+  private List<Integer> emptyParts() {
+    var root = new FileMessages.ListDirectories(List.of(InodeId.ROOT.value()), 0);
+    return cluster.tree().list(root).entries().get(0).emptyParts();
+  }
+
+  @Test
+  void aPartIsEmptyOnlyIfTheSizeIsCertainAndEndsBeforeIt() throws Exception {
+    file.write(home, STRIPE - 1, new byte[1], false);
+    cluster.eventually(() -> assertThat(emptyParts()).containsExactly(1));
+
+    file.write(home, STRIPE, new byte[1], false);
+    assertThat(emptyParts()).isEmpty();
+  }
+
+  @Test
+  void noPartIsEmptyWhileTheFileIsOpenForWriting() {
+    file.descriptors.put(home, home.files().open(file.inode, O_RDWR, CALLER));
+
+    assertThat(emptyParts()).isEmpty();
   }
 
   @Test

@@ -141,6 +141,10 @@ final class InProcessCluster implements AutoCloseable {
     }
   }
 
+  TreeControl tree() {
+    return new TreeControl(metadata, transports.calls());
+  }
+
   QuotaControl quotas() {
     return new QuotaControl(metadata, transports.calls(), "/");
   }

@@ -32,6 +32,10 @@ class LayoutTest {
         assertThat(GROWN.nextOffsetIn(other, offset))
             .as("part %d from %d", other, offset)
             .isEqualTo(PARTS.indexOf('0' + other, offset));
+        int digit = '0' + other;
+        assertThat(GROWN.bytesIn(other, offset))
+            .as("part %d below %d", other, offset)
+            .isEqualTo(PARTS.chars().limit(offset).filter(one -> one == digit).count());
       }
     }
   }
