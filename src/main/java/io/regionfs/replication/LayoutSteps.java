@@ -154,7 +154,8 @@ record LayoutSteps(FileHomes homes) {
       try {
         return update(inode, false, change);
       } catch (FsException e) {
-        if (e.errno() != Errno.ETIMEDOUT) {
+        // While the node ends, calls time out at once, and do not look for an interrupt.
+        if (e.errno() != Errno.ETIMEDOUT || Thread.currentThread().isInterrupted()) {
           throw e;
         }
       }

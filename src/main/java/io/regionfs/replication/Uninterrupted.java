@@ -19,6 +19,7 @@ final class Uninterrupted {
             throw e;
           }
           interrupted = true;
+          boolean unused = Thread.interrupted(); // or the next attempt would end at once, too
         }
       }
     } finally {

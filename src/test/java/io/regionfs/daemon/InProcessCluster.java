@@ -28,6 +28,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
@@ -41,6 +42,7 @@ import org.jspecify.annotations.Nullable;
 final class InProcessCluster implements AutoCloseable {
   private static final Duration DEADLINE = Duration.ofSeconds(20);
   private static final Duration PAUSE = Duration.ofMillis(10);
+  private static final Duration KILL_DEADLINE = Duration.ofSeconds(30);
   private static final int FIRST_PORT = 17470;
 
   private final Lifetimes lifetimes = new Lifetimes();
@@ -245,10 +247,18 @@ final class InProcessCluster implements AutoCloseable {
       // Closing a file with backups waits for this node's lease, which never comes back.
       Thread closer = DaemonThreads.named("kill").newThread(core.fileSystem()::close);
       closer.start();
+      long start = System.nanoTime();
       for (closer.join(PAUSE.toMillis()); closer.isAlive(); closer.join(PAUSE.toMillis())) {
         StackTraceElement[] stack = closer.getStackTrace();
-        if (stack.length > 0 && stack[0].getMethodName().startsWith("sleep")) {
+        // An interrupt would begin a change of a backup again, and with it the deadline.
+        boolean restarts = Arrays.toString(stack).contains("Uninterrupted");
+        if (!restarts && stack.length > 0 && stack[0].getMethodName().startsWith("sleep")) {
           closer.interrupt();
+        }
+        if (System.nanoTime() - start > KILL_DEADLINE.toNanos()) {
+          TimedOut late = new TimedOut(name() + " still closes its files");
+          late.setStackTrace(stack);
+          throw late;
         }
       }
       stop();

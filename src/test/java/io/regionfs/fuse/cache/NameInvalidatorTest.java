@@ -144,7 +144,12 @@ class NameInvalidatorTest {
   void aWalkNeedsNoLockIfNoCachedNameHasChanged() {
     give("a", false).sent();
     other.rmdir(ROOT, Name.of("b"));
-    caches.whileLocked(ROOT, () -> assertThat(walk(ROOT)).isEmpty());
+    caches.whileLocked(
+        ROOT,
+        () -> {
+          caches.checkNames(ROOT, () -> true);
+          assertThat(notices()).isEmpty();
+        });
     assertThat(attributesAreCached()).isFalse();
   }
 
