@@ -395,9 +395,8 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
    */
   void serve(LentRegion region, Attributes file, boolean equal) {
     InodeId inode = file.inode();
-    if (file.layout().hasSeveralParts()) { // others may take this host for that of another part
-      boolean unused = region.slot().raiseLeastLayout(file.layout().version());
-    }
+    // Under an older layout, this host had another part, or was about to get a further one.
+    boolean unused = region.slot().raiseLeastLayout(file.layout().version());
     ReplicaSet part = hosts.steps().ownPart(file.layout());
     if (!part.isReplicated()) {
       region.role().wantBackups(false);

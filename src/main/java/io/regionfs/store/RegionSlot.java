@@ -171,7 +171,9 @@ public final class RegionSlot {
   }
 
   public synchronized void setState(long state) {
-    Memory.putLongVolatile(address + Slot.STATE, Slot.stateWord(state, leastLayout()));
+    // Nodes without layouts compare the whole word with IS_COPY. A promotion sets the version anew.
+    long least = state == Slot.IS_COPY ? 0 : leastLayout();
+    Memory.putLongVolatile(address + Slot.STATE, Slot.stateWord(state, least));
   }
 
   /** See {@link LayoutFence}. */

@@ -10,6 +10,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
@@ -261,6 +262,27 @@ class FurtherPartTest {
     appendBlocks(10, 11);
 
     assertBlocks(ones, atOne, 11);
+  }
+
+  /** The calls of a writer that was paused while it made a further part at the same host. */
+  @Test
+  void aLateWriterDoesNotHarmTheFileThatHasMovedToItsTarget() throws Exception {
+    appendBlocks(0, 2);
+    long next = layout().version() + 1;
+    var unused = fourth.fence(INODE, ONE, next);
+    try (Region part = fourth.open(INODE, TWO, true, next)) {
+      unused = fourth.fence(INODE, TWO, next);
+      var raised = homes.changeLayout(INODE, layout()); // as one who has waited long enough
+      assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+      assertThat(layout().version()).isGreaterThan(raised.layout().version());
+
+      assertThatThrownBy(() -> part.truncate(0)).isInstanceOf(NotPrimaryException.class);
+      assertThatThrownBy(() -> others.write(part, 0, block(99)))
+          .isInstanceOf(NotPrimaryException.class);
+    }
+
+    assertBlocks(ones, atOne, 2);
+    assertBlocks(others, elsewhere, 2);
   }
 
   /** Takes the ten seconds that others wait for the host that has fenced the file. */
