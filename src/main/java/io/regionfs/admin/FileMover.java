@@ -28,6 +28,7 @@ public final class FileMover {
   private long files;
   private long bytes;
   private long copiesLeft;
+  private long partlyMoved;
 
   /** A file that did not move. */
   record Failure(String path, long inode, String cause) {}
@@ -45,6 +46,7 @@ public final class FileMover {
 
     private long copied;
     private long size;
+    private boolean onePart;
     private final long start = System.nanoTime();
 
     private Move(String path, long inode, String target, long from) {
@@ -125,6 +127,11 @@ public final class FileMover {
     return bytes;
   }
 
+  /** How many of the {@link #files} have several parts, of which one has moved. */
+  public long partlyMoved() {
+    return partlyMoved;
+  }
+
   /** How many copies stay, because no other host can take them. */
   long copiesLeft() {
     return copiesLeft;
@@ -153,6 +160,7 @@ public final class FileMover {
       move.begun = report.from();
       move.copied = report.copied();
       move.size = report.size();
+      move.onePart |= Boolean.TRUE.equals(report.onePart());
       if (report.finished()) {
         finish(move, report);
         left.remove();
@@ -172,6 +180,7 @@ public final class FileMover {
       copiesLeft += report.skipped() == MoveMessages.Skipped.BACKUP_STAYS ? 1 : 0;
     } else if (report.error().isEmpty()) {
       files++;
+      partlyMoved += move.onePart ? 1 : 0;
       bytes += report.size();
     } else {
       failures.add(new Failure(move.path, move.inode, report.error()));

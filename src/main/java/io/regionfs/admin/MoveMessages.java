@@ -31,6 +31,7 @@ public final class MoveMessages {
    *
    * @param from the number of the host from where the target has begun to take the file; 0: none
    * @param error why a finished move has failed; empty: it has not
+   * @param onePart true in the first report of a move if the file has other parts, which stay
    */
   public record Report(
       String to,
@@ -39,7 +40,8 @@ public final class MoveMessages {
       long size,
       boolean finished,
       String error,
-      @Nullable Skipped skipped)
+      @Nullable Skipped skipped,
+      @Nullable Boolean onePart)
       implements Json.Sparse {}
 
   /** Why a file needs no move. */

@@ -22,7 +22,7 @@ import picocli.CommandLine.Spec;
     description = {
       "Move the bytes of files to the memory of another host. Their names stay.",
       "%nPrograms can use the files meanwhile. A file that programs of its own host have open"
-          + " stays where it is.%n"
+          + " stays where it is. Of a file with several parts, only the first moves.%n"
     })
 final class MoveCommand implements Callable<Integer> {
   private static final String EMPTIEST = "emptiest";
@@ -48,6 +48,7 @@ final class MoveCommand implements Callable<Integer> {
     long files = 0;
     long bytes = 0;
     long failed = 0;
+    long partly = 0;
     for (Path path : paths) {
       MountedPath found = MountedPath.of(path);
       host = HostNames.of(host, found.node(), EMPTIEST);
@@ -63,11 +64,17 @@ final class MoveCommand implements Callable<Integer> {
       files += mover.files();
       bytes += mover.bytes();
       failed += mover.failed();
+      partly += mover.partlyMoved();
     }
     PrintWriter out = spec.commandLine().getOut();
     out.println(
         FileMover.summary(files, bytes)
-            + (host.equals(EMPTIEST) ? " moved" : (files == 1 ? " is at " : " are at ") + host));
+            + (host.equals(EMPTIEST) ? " moved" : (files == 1 ? " is at " : " are at ") + host)
+            + (partly == 0
+                ? ""
+                : ", but only the first part of "
+                    + (partly == 1 ? "1 file that has" : partly + " files that have")
+                    + " several: see 'regionfs region'"));
     out.flush();
     if (failed > 0) {
       throw new CommandException(failed + (failed == 1 ? " file" : " files") + " did not move");

@@ -101,7 +101,7 @@ final class MoveControl {
       if (wanted.begun() != 0) {
         TakeOverProgress progress = takeOver(wanted, wanted.begun(), host(target, lenders));
         if (progress.getErrno() == 0) {
-          return report(target, progress, wanted.begun());
+          return report(target, progress, wanted.begun(), false);
         }
         // Or the target has moved the file, and started again since.
       }
@@ -115,14 +115,17 @@ final class MoveControl {
         return skipped(MoveMessages.Skipped.BACKUP_STAYS);
       }
       target = node.name();
+      Layout layout = file.layout();
+      boolean onePart = layout.hasSeveralParts();
       if (from.equals(node.id())) {
-        return report(target, finished(0, "").setSize(file.size()), 0);
+        long size = onePart ? layout.bytesIn(layout.partOf(from), file.size()) : file.size();
+        return report(target, finished(0, "").setSize(size), 0, onePart);
       }
-      return report(target, takeOver(wanted, from.value(), node), from.value());
+      return report(target, takeOver(wanted, from.value(), node), from.value(), onePart);
     } catch (FsException e) {
       return e.errno() == Errno.ENOENT && wanted.from() != 0
           ? skipped(MoveMessages.Skipped.GONE)
-          : report(target, finished(e.errno().code(), e.detail()), 0);
+          : report(target, finished(e.errno().code(), e.detail()), 0, false);
     }
   }
 
@@ -143,7 +146,7 @@ final class MoveControl {
   }
 
   private static MoveMessages.Report skipped(MoveMessages.Skipped why) {
-    return new MoveMessages.Report("", 0, 0, 0, true, "", why);
+    return new MoveMessages.Report("", 0, 0, 0, true, "", why, null);
   }
 
   private TakeOverProgress takeOver(MoveMessages.Move wanted, long from, ClusterNode to) {
@@ -193,7 +196,7 @@ final class MoveControl {
   }
 
   private static MoveMessages.Report report(
-      String target, TakeOverProgressOrBuilder progress, long from) {
+      String target, TakeOverProgressOrBuilder progress, long from, boolean onePart) {
     String error = progress.getErrno() == 0 ? "" : progress.getDetail();
     return new MoveMessages.Report(
         target,
@@ -202,6 +205,7 @@ final class MoveControl {
         progress.getSize(),
         progress.getFinished(),
         error,
-        null);
+        null,
+        onePart ? true : null);
   }
 }

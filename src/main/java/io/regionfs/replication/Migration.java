@@ -98,7 +98,7 @@ final class Migration {
     progress = result.build();
   }
 
-  /** Returns the size of the part. */
+  /** Returns how many of the file's bytes belong to the part. */
   private long migrate() {
     Layout first = homes.attributes(inode).layout();
     int part = partIn(first);
@@ -155,7 +155,7 @@ final class Migration {
     LayoutSteps.requireNoOtherPart(file.layout(), homes.self(), part);
     NodeId source = file.layout().part(part).primary();
     if (source.equals(homes.self())) {
-      return file.size();
+      return file.layout().bytesIn(part, file.size());
     }
     if (!homes.node(source).knowsLayouts()) {
       throw Migrations.tooOld(homes.node(source));
@@ -167,7 +167,7 @@ final class Migration {
     } else {
       var unused = ask(source, step(HandOverStep.HAND_OVER_STEP_DROP).setFrom(from.value()));
     }
-    return size;
+    return file.layout().bytesIn(part, size);
   }
 
   private long sync(NodeId source) {

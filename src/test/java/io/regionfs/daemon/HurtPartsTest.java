@@ -73,6 +73,19 @@ class HurtPartsTest {
   }
 
   @Test
+  void aMoveReportsOnlyTheBytesOfItsPart(@TempDir Path directory) throws Exception {
+    file.write(home, 0, new byte[3 * STRIPE + 5], false);
+    Host third = cluster.add(directory, MEMORY_BYTES, OPTIONS);
+
+    var first = cluster.reportsOfMove(file.inode, home, third);
+    var other = cluster.reportsOfMove(file.inode, second, home);
+
+    assertThat(first.get(0).onePart()).isTrue();
+    assertThat(first.get(first.size() - 1).size()).isEqualTo(2 * STRIPE);
+    assertThat(other.get(other.size() - 1).size()).isEqualTo(STRIPE + 5);
+  }
+
+  @Test
   void theHostThatHasLostItsPartReadsTheOther() throws Exception {
     second.stop();
     second.loseMemory();

@@ -153,6 +153,14 @@ final class InProcessCluster implements AutoCloseable {
 
   /** As {@code regionfs move}. Returns why the bytes did not move, or an empty text. */
   String move(InodeId file, Host from, Host to) throws InterruptedException {
+    List<MoveMessages.Report> reports = reportsOfMove(file, from, to);
+    MoveMessages.Report report = reports.get(reports.size() - 1);
+    return report.skipped() == null ? report.error() : report.skipped().name();
+  }
+
+  List<MoveMessages.Report> reportsOfMove(InodeId file, Host from, Host to)
+      throws InterruptedException {
+    List<MoveMessages.Report> reports = new ArrayList<>();
     MoveControl control = new MoveControl(metadata, transports.calls(), () -> 0);
     long ticket = ThreadLocalRandom.current().nextLong();
     long begun = 0;
@@ -160,8 +168,9 @@ final class InProcessCluster implements AutoCloseable {
       var move = new MoveMessages.Move(file.value(), ticket, to.name(), from.id.value(), begun);
       MoveMessages.Report report =
           control.move(new MoveMessages.Moves(List.of(move))).files().get(0);
+      reports.add(report);
       if (report.finished()) {
-        return report.skipped() == null ? report.error() : report.skipped().name();
+        return reports;
       }
       begun = report.from();
       Thread.sleep(2);
