@@ -3,8 +3,10 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -84,9 +86,18 @@ class PageCacheIT extends SharedCluster {
   void aLostHomeIsNoticedAlthoughItsFileIsCached() throws Exception {
     run("read_once");
     Path file = cluster.mnt(2).resolve("read_once");
-    cluster.cluster("power-off", 1).succeeded();
-    cluster.cluster("start", 1).succeeded();
-    Shell.await("reads fail", () -> !isReadable(file));
+    Files.createFile(cluster.mnt(1).resolve("appended"));
+    Path appended = cluster.mnt(2).resolve("appended");
+    try (OutputStream onlyWriter = Files.newOutputStream(appended, StandardOpenOption.APPEND)) {
+      onlyWriter.write(1);
+      cluster.cluster("power-off", 1).succeeded();
+      cluster.cluster("start", 1).succeeded();
+      Shell.await("reads fail", () -> !isReadable(file));
+      // The service has never heard a size, and this host has a lease.
+      for (int i = 0; i < 5; i++) {
+        assertThat(cluster.shell.run("cat", appended).err()).contains("Input/output error");
+      }
+    }
   }
 
   private static boolean isReadable(Path file) {
