@@ -1,6 +1,5 @@
 package io.regionfs;
 
-import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noFields;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
@@ -155,13 +154,7 @@ class ArchitectureTest {
 
   @Test
   void packagesHaveNoCycles() {
-    slices()
-        .matching("io.regionfs.(**)")
-        .should()
-        .beFreeOfCycles()
-        // Passthrough is a mode of a region, and shares its lock and its memory.
-        .ignoreDependency(resideInAPackage("..store"), resideInAPackage("..store.passthrough"))
-        .check(CLASSES);
+    slices().matching("io.regionfs.(**)").should().beFreeOfCycles().check(CLASSES);
   }
 
   @Test

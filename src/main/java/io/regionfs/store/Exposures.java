@@ -3,7 +3,6 @@ package io.regionfs.store;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.store.passthrough.PinWatch;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.RegisteredMemory;

@@ -14,7 +14,6 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.Fenced;
-import io.regionfs.store.passthrough.LingeringMappings;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;

@@ -2,7 +2,6 @@ package io.regionfs.store;
 
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
-import io.regionfs.store.passthrough.PassthroughMode;
 import io.regionfs.verbs.Atomics;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -14,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Operations on a region that need only its slot. They take the region's lock, unless they say that
  * the caller holds it.
  */
-public final class LentSlot {
+final class LentSlot {
   private final RegionSlot slot;
   private final RegionLock lock;
   private final RegionContext host;

@@ -4,7 +4,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.ChangeWord;
-import io.regionfs.store.passthrough.PassthroughMode;
 import io.regionfs.verbs.Atomics;
 
 /**

@@ -1,7 +1,6 @@
 package io.regionfs.store;
 
 import io.regionfs.data.PageRuns;
-import io.regionfs.store.passthrough.PassthroughMode;
 
 /**
  * Writes the bytes that programs of this host have changed in mapped pages. It writes only within

@@ -1,7 +1,6 @@
 package io.regionfs.store;
 
 import io.regionfs.posix.LibC;
-import io.regionfs.store.passthrough.PassthroughFile;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentMap;

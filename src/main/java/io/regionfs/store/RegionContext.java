@@ -1,6 +1,5 @@
 package io.regionfs.store;
 
-import io.regionfs.store.passthrough.LingeringMappings;
 import io.regionfs.verbs.Atomics;
 
 /**

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * A region's lock. It is held shared to touch bytes, and exclusive to allocate or free memory. Once
  * the region is gone, taking the lock fails with EIO.
  */
-public final class RegionLock {
+final class RegionLock {
   private final InodeId inode;
   private final RegionMemory memory;
   private final ReadWriteLock lock = new ReentrantReadWriteLock();

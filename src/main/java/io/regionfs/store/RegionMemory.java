@@ -5,7 +5,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
-import io.regionfs.store.passthrough.PassthroughFile;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -17,7 +16,7 @@ import java.util.concurrent.ConcurrentMap;
  * shared to touch bytes, exclusive to allocate and free memory. Only pages in the set may be
  * touched. If any other page was touched, tmpfs would allocate it without asking the budget.
  */
-public final class RegionMemory {
+final class RegionMemory {
   private static final int MADV_POPULATE_WRITE = 23;
   private static final int MADV_COLLAPSE = 25;
 

@@ -1,13 +1,12 @@
 package io.regionfs.store;
 
 import io.regionfs.model.FallocateMode;
-import io.regionfs.store.passthrough.PassthroughMode;
 
 /**
  * Operations that allocate or free memory of a region: truncating, allocating, punching holes. They
  * need the region's exclusive lock, and take it unless they say otherwise.
  */
-public final class RegionShape {
+final class RegionShape {
   private final RegionSlot slot;
   private final RegionMemory memory;
   private final RegionLock lock;

@@ -1,4 +1,4 @@
-package io.regionfs.store.passthrough;
+package io.regionfs.store;
 
 import io.regionfs.threads.DaemonThreads;
 import java.util.concurrent.RejectedExecutionException;
@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
  * again, after 0.5 ms at first and every second in the end. The first checks come soon, because the
  * kernel may really close a file only some microseconds after it has reported that.
  */
-public final class LingeringMappings implements AutoCloseable {
+final class LingeringMappings implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LingeringMappings.class);
   private static final long FIRST_MICROS = 500;
   private static final long LONGEST_MICROS = 1_000_000;
@@ -21,7 +21,7 @@ public final class LingeringMappings implements AutoCloseable {
   private final ScheduledThreadPoolExecutor executor =
       new ScheduledThreadPoolExecutor(1, DaemonThreads.named("regionfs-left-mappings"));
 
-  public LingeringMappings() {
+  LingeringMappings() {
     executor.setKeepAliveTime(10, TimeUnit.SECONDS);
     executor.allowCoreThreadTimeOut(true);
     executor.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
@@ -31,7 +31,7 @@ public final class LingeringMappings implements AutoCloseable {
    * Checks this region until no program uses its file any more. Then the region is no longer
    * direct.
    */
-  public void add(PassthroughTracker region) {
+  void add(PassthroughTracker region) {
     lookIn(FIRST_MICROS, region);
   }
 

@@ -1,4 +1,4 @@
-package io.regionfs.store.passthrough;
+package io.regionfs.store;
 
 import static io.regionfs.store.LentMemoryFixture.pattern;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -12,7 +12,6 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
-import io.regionfs.store.LentMemoryFixture;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;

@@ -1,4 +1,4 @@
-package io.regionfs.store.passthrough;
+package io.regionfs.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -7,11 +7,6 @@ import io.regionfs.data.DirectRegions;
 import io.regionfs.data.RegionConcurrencyContract;
 import io.regionfs.data.Regions;
 import io.regionfs.model.NodeId;
-import io.regionfs.store.FakeFabric;
-import io.regionfs.store.LentMemory;
-import io.regionfs.store.LentMemoryFixture;
-import io.regionfs.store.LentMemoryOptions;
-import io.regionfs.store.Pages;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,4 +1,4 @@
-package io.regionfs.store.passthrough;
+package io.regionfs.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.posix.PageFrames;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * <p>So a thread compares the pages of such exposures with those that were pinned. It starts with
  * the first pin. Safe for use by many threads.
  */
-public final class PinWatch implements AutoCloseable {
+final class PinWatch implements AutoCloseable {
   private static final long LEAST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
@@ -37,7 +37,7 @@ public final class PinWatch implements AutoCloseable {
   /**
    * @param check closes the exposures whose pages were replaced
    */
-  public PinWatch(Runnable check) {
+  PinWatch(Runnable check) {
     this.check = check;
   }
 
@@ -47,7 +47,7 @@ public final class PinWatch implements AutoCloseable {
    *
    * @param isDirect whether programs can free pages now
    */
-  public BooleanSupplier watch(long address, long bytes, BooleanSupplier isDirect) {
+  BooleanSupplier watch(long address, long bytes, BooleanSupplier isDirect) {
     PageFrames pages = start();
     long pinned = pages.fingerprint(address, bytes);
     return () ->

@@ -1,4 +1,4 @@
-package io.regionfs.store.passthrough;
+package io.regionfs.store;
 
 import static io.regionfs.store.LentMemoryFixture.HOME;
 import static io.regionfs.store.LentMemoryFixture.pattern;
@@ -12,10 +12,6 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
-import io.regionfs.store.LentMemory;
-import io.regionfs.store.LentMemoryFixture;
-import io.regionfs.store.LentMemoryOptions;
-import io.regionfs.store.Pages;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

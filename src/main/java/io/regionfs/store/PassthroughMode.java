@@ -1,14 +1,8 @@
-package io.regionfs.store.passthrough;
+package io.regionfs.store;
 
 import io.regionfs.data.Slot;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.posix.Memory;
-import io.regionfs.store.ExtentSet;
-import io.regionfs.store.MappedChunk;
-import io.regionfs.store.MemoryBytes;
-import io.regionfs.store.Pages;
-import io.regionfs.store.RegionMemory;
-import io.regionfs.store.RegionSlot;
 import java.time.Instant;
 import java.time.InstantSource;
 import org.jspecify.annotations.Nullable;
@@ -30,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * is exposed and when the region ceases to be direct. {@link PinWatch} looks after devices that pin
  * pages.
  */
-public final class PassthroughMode {
+final class PassthroughMode {
   private final RegionSlot slot;
   private final RegionMemory memory;
   private final PassthroughFile file;
@@ -183,7 +177,7 @@ public final class PassthroughMode {
   }
 
   /** Memory that the file holds now. */
-  public long heldBytes() {
+  long heldBytes() {
     return file.state().bytes();
   }
 
@@ -212,7 +206,7 @@ public final class PassthroughMode {
    * Copies the size, the modification time and the amount of memory from the file to the slot.
    * Returns the size. The caller holds the region's lock.
    */
-  public synchronized long sync() {
+  synchronized long sync() {
     PassthroughFile.State state = takeOver();
     if (state.mtimeNanos() != seenMtime) {
       seenMtime = state.mtimeNanos();
@@ -256,19 +250,19 @@ public final class PassthroughMode {
    * Whether a range can be read from mapped memory, without a system call. The caller holds the
    * shared lock.
    */
-  public boolean readsMemory(long offset, int length) {
+  boolean readsMemory(long offset, int length) {
     return isKnown(offset, offset + length);
   }
 
   /**
    * Reads by a system call, and returns the number of bytes read. The caller holds the shared lock.
    */
-  public int read(long offset, int length, long target) {
+  int read(long offset, int length, long target) {
     return file.read(offset, length, target);
   }
 
   /** The caller holds the shared lock. */
-  public void write(long offset, long length, MemoryBytes.Source source) {
+  void write(long offset, long length, MemoryBytes.Source source) {
     if (isKnown(offset, offset + length)) {
       memory.bytes().write(offset, length, source);
       slot.modified(clock.instant());
@@ -289,7 +283,7 @@ public final class PassthroughMode {
   /**
    * Appends and returns the offset. The caller holds the shared lock and has the turn to append.
    */
-  public long append(long length, MemoryBytes.Source source) {
+  long append(long length, MemoryBytes.Source source) {
     long end = file.state().size();
     memory.requireRoom(Pages.up(end + length) - Pages.up(end)); // its last page has room left
     long offset = withAddress(source, length, address -> file.append(address, length));
@@ -325,7 +319,7 @@ public final class PassthroughMode {
   }
 
   /** The caller holds the exclusive lock. */
-  public void truncate(long size) {
+  void truncate(long size) {
     long old = sync();
     if (size < old || (size == old && memory.extents().end() > Pages.up(size))) {
       memory.closeExposures(size, Long.MAX_VALUE);
@@ -348,7 +342,7 @@ public final class PassthroughMode {
   }
 
   /** The caller holds the exclusive lock. */
-  public void allocate(FallocateMode mode, long offset, long length) {
+  void allocate(FallocateMode mode, long offset, long length) {
     long end = offset + length;
     switch (mode) {
       case PUNCH_HOLE -> {
@@ -401,7 +395,7 @@ public final class PassthroughMode {
   }
 
   /** The offset that lseek(2) finds, −1 if there is none. The caller holds the shared lock. */
-  public long seek(long offset, boolean hole) {
+  long seek(long offset, boolean hole) {
     return file.seek(offset, hole);
   }
 
@@ -412,7 +406,7 @@ public final class PassthroughMode {
    * @param fill whether to give memory to pages that have none
    * @return the size, beyond which nothing may be exposed
    */
-  public long prepare(long offset, long end, boolean fill) {
+  long prepare(long offset, long end, boolean fill) {
     long size = sync();
     long last = Math.min(end, size);
     if (offset < last) {

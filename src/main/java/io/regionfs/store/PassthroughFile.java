@@ -1,4 +1,4 @@
-package io.regionfs.store.passthrough;
+package io.regionfs.store;
 
 import static io.regionfs.store.BackingFiles.failure;
 
@@ -9,10 +9,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
-import io.regionfs.store.BackingFiles;
-import io.regionfs.store.ExtentSet;
-import io.regionfs.store.MappedChunk;
-import io.regionfs.store.Pages;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * lease tells whether anybody else has the file open or mapped, because the kernel grants such a
  * lease only if there is no other open file. Source: fcntl(2), F_SETLEASE.
  */
-public final class PassthroughFile implements AutoCloseable {
+final class PassthroughFile implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PassthroughFile.class);
   private static final LibC C = LibC.INSTANCE;
 
@@ -91,12 +87,12 @@ public final class PassthroughFile implements AutoCloseable {
   }
 
   /** Opens the file, which must exist. */
-  public static PassthroughFile open(InodeId inode, BackingFiles files) {
+  static PassthroughFile open(InodeId inode, BackingFiles files) {
     return open(inode, files, 0);
   }
 
   /** Opens the file, or makes it if it is missing. */
-  public static PassthroughFile create(InodeId inode, BackingFiles files) {
+  static PassthroughFile create(InodeId inode, BackingFiles files) {
     return open(inode, files, LibC.O_CREAT);
   }
 
@@ -133,7 +129,7 @@ public final class PassthroughFile implements AutoCloseable {
    * Replaces a mapping of this process by one of the same range that belongs to this open file. A
    * thread that touches the bytes meanwhile waits in the kernel.
    */
-  public void mapOver(long address, long offset, long bytes) {
+  void mapOver(long address, long offset, long bytes) {
     int protection = LibC.PROT_READ | LibC.PROT_WRITE;
     int flags = LibC.MAP_SHARED | LibC.MAP_FIXED;
     check("mmap", C.mmap(address, bytes, protection, flags, fd, offset));
@@ -148,7 +144,7 @@ public final class PassthroughFile implements AutoCloseable {
     check("futimens", C.futimens(fd, scratch));
   }
 
-  public int descriptor() {
+  int descriptor() {
     return fd;
   }
 
@@ -233,7 +229,7 @@ public final class PassthroughFile implements AutoCloseable {
   }
 
   /** Makes the file shorter. */
-  public void cut(long size) {
+  void cut(long size) {
     check("ftruncate", C.ftruncate(fd, size));
   }
 

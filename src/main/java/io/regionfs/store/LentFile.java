@@ -1,8 +1,7 @@
-package io.regionfs.store.passthrough;
+package io.regionfs.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.BackingFile;
-import io.regionfs.store.LentRegion;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
@@ -10,14 +9,14 @@ import org.jspecify.annotations.Nullable;
  * The file of a direct region, from when it is given to the kernel until the kernel closes it. Safe
  * for use by many threads.
  */
-public final class LentFile implements BackingFile {
+final class LentFile implements BackingFile {
   private final LentRegion region;
   private final PassthroughMode mode;
 
   @GuardedBy("this")
   private boolean closed;
 
-  public LentFile(LentRegion region, PassthroughMode mode) {
+  LentFile(LentRegion region, PassthroughMode mode) {
     this.region = region;
     this.mode = mode;
   }

@@ -1,12 +1,5 @@
-package io.regionfs.store.passthrough;
+package io.regionfs.store;
 
-import io.regionfs.store.ExtentSet;
-import io.regionfs.store.LentSlot;
-import io.regionfs.store.Pages;
-import io.regionfs.store.RegionLock;
-import io.regionfs.store.RegionMemory;
-import io.regionfs.store.RegionShape;
-import io.regionfs.store.RegionSlot;
 import java.time.InstantSource;
 import org.jspecify.annotations.Nullable;
 
@@ -18,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Guarded by the region's exclusive lock. The methods take this lock, unless they say otherwise.
  */
-public final class PassthroughTracker {
+final class PassthroughTracker {
   private final RegionSlot slot;
   private final RegionMemory memory;
   private final RegionLock lock;
@@ -29,7 +22,7 @@ public final class PassthroughTracker {
   /** Whether the kernel has the file, from {@link #begin} to {@link #end}. */
   private boolean given;
 
-  public PassthroughTracker(
+  PassthroughTracker(
       RegionSlot slot,
       RegionMemory memory,
       RegionLock lock,
@@ -48,7 +41,7 @@ public final class PassthroughTracker {
    * Makes the region direct, for the kernel to use its file until {@link #end}. Returns null if the
    * kernel has the file already, or if the region is about to move to another home.
    */
-  public @Nullable PassthroughMode begin() {
+  @Nullable PassthroughMode begin() {
     lock.exclusiveForSlot();
     try {
       if (given || lock.refusesWrites()) {
@@ -92,7 +85,7 @@ public final class PassthroughTracker {
    * @return false if a program still uses the file; then {@link #endIfUnused} must be called until
    *     it returns true
    */
-  public boolean end(PassthroughMode mode) {
+  boolean end(PassthroughMode mode) {
     if (!lock.exclusiveIfAlive()) {
       mode.closeFile();
       return true;
@@ -139,7 +132,7 @@ public final class PassthroughTracker {
   }
 
   /** Whether any program has the file open or mapped through the kernel. */
-  public boolean isUsed() {
+  boolean isUsed() {
     if (!lock.exclusiveIfAlive()) {
       return false;
     }
@@ -158,7 +151,7 @@ public final class PassthroughTracker {
    * @param length length of the file
    * @return whether the region is direct
    */
-  public boolean recover(long length) {
+  boolean recover(long length) {
     slot.growTo(length);
     PassthroughMode mode = PassthroughMode.resume(slot, memory, clock);
     lentSlot.direct(mode);
@@ -173,7 +166,7 @@ public final class PassthroughTracker {
    * Leaves the region to the next process, which calls {@link #recover} if programs still use the
    * file then. The caller holds the exclusive lock.
    */
-  public void leave() {
+  void leave() {
     PassthroughMode mode = lentSlot.direct();
     if (mode == null) {
       return;
@@ -188,7 +181,7 @@ public final class PassthroughTracker {
   }
 
   /** To be called when the region is deleted. The caller holds the exclusive lock. */
-  public void drop() {
+  void drop() {
     PassthroughMode mode = lentSlot.direct();
     if (mode != null) {
       closeUnlessGiven(mode);
