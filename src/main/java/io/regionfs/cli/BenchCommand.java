@@ -54,8 +54,8 @@ final class BenchCommand implements Callable<Integer> {
       names = "--size",
       paramLabel = "SIZE",
       description =
-          "Size of the large file of each thread. Default: ${DEFAULT-VALUE}, or less if a quarter of"
-              + " the free space is less.",
+          "The size of each thread's large file: 4G, or 10%% of the free space. All together take at"
+              + " most a quarter of the free space. Default: ${DEFAULT-VALUE}.",
       defaultValue = "1G")
   private String size = "1G";
 
@@ -83,7 +83,7 @@ final class BenchCommand implements Callable<Integer> {
     List<DirectoryBenchmark.Result> results = new ArrayList<>();
     try {
       long free = Files.getFileStore(directory).getUsableSpace();
-      long bytes = Math.min(bytes(), free / 4 / threads);
+      long bytes = Math.min(bytes(free), free / 4 / threads);
       try (DirectoryBenchmark benchmark =
           DirectoryBenchmark.in(directory, threads, bytes, seconds)) {
         for (DirectoryBenchmark.Step step : DirectoryBenchmark.Step.values()) {
@@ -107,9 +107,9 @@ final class BenchCommand implements Callable<Integer> {
     return Main.DONE;
   }
 
-  private long bytes() {
+  private long bytes(long free) {
     try {
-      return UserInput.size(size);
+      return UserInput.size(size, () -> free);
     } catch (IllegalArgumentException e) {
       throw wrong("--size: " + e.getMessage());
     }

@@ -12,6 +12,7 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -19,6 +20,7 @@ import picocli.CommandLine.HelpCommand;
 import picocli.CommandLine.IVersionProvider;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
@@ -31,8 +33,8 @@ import picocli.CommandLine.UnmatchedArgumentException;
     versionProvider = Main.Version.class,
     sortOptions = false,
     synopsisSubcommandLabel = "COMMAND",
-    description = "Remote memory as files: a filesystem whose bytes are other hosts' memory.%n",
-    commandListHeading = "%nCommands:%n",
+    description = "A shared filesystem in the memory of your hosts, over RDMA or TCP.%n",
+    commandListHeading = "",
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
       "0:done",
@@ -51,34 +53,43 @@ public final class Main implements Runnable {
   static final int FAILED = 1;
   static final int WRONG_USAGE = 2;
 
-  /** In the order in which the help shows them. */
-  private static final List<Class<?>> COMMANDS =
+  /** Every command is in one group. The help shows them in this order. */
+  private static final List<CommandGroup> GROUPS =
       List.of(
-          MountCommand.class,
-          UmountCommand.class,
-          StatusCommand.class,
-          TopCommand.class,
-          HostCommand.class,
-          MoveCommand.class,
-          DrainCommand.class,
-          CheckCommand.class,
-          BalanceCommand.class,
-          RegionCommand.class,
-          FindCommand.class,
-          DuCommand.class,
-          SaveCommand.class,
-          LoadCommand.class,
-          BenchCommand.class,
-          RefreshCommand.class,
-          QuotaCommand.class,
-          MetaCommand.class,
-          SecretCommand.class,
-          FabricCommand.class,
-          DoctorCommand.class,
-          CompletionCommand.class,
-          ManPagesCommand.class,
-          MountHelperCommand.class,
-          HelpCommand.class);
+          CommandGroup.of(
+              "Start and stop",
+              MountCommand.class,
+              UmountCommand.class,
+              MetaCommand.class,
+              SecretCommand.class,
+              MountHelperCommand.class),
+          CommandGroup.of(
+              "Watch the cluster", StatusCommand.class, TopCommand.class, HostCommand.class),
+          CommandGroup.of(
+              "Work with files",
+              RegionCommand.class,
+              DuCommand.class,
+              QuotaCommand.class,
+              RefreshCommand.class,
+              SaveCommand.class,
+              LoadCommand.class),
+          CommandGroup.of(
+              "Move files between hosts",
+              MoveCommand.class,
+              DrainCommand.class,
+              BalanceCommand.class),
+          CommandGroup.of(
+              "Find faults and measure",
+              DoctorCommand.class,
+              FindCommand.class,
+              CheckCommand.class,
+              BenchCommand.class,
+              FabricCommand.class),
+          CommandGroup.of(
+              "Get help", HelpCommand.class, CompletionCommand.class, ManPagesCommand.class));
+
+  private static final List<Class<?>> COMMANDS =
+      GROUPS.stream().flatMap(group -> group.commands().stream()).toList();
 
   /** They describe the other commands. */
   private static final Set<Class<?>> DESCRIBING =
@@ -149,6 +160,12 @@ public final class Main implements Runnable {
     CommandLine program = new CommandLine(new Main());
     commands.forEach(program::addSubcommand);
     addHelp(program);
+    program
+        .getHelpSectionMap()
+        .put(
+            UsageMessageSpec.SECTION_KEY_COMMAND_LIST,
+            help ->
+                GROUPS.stream().map(group -> group.describe(help)).collect(Collectors.joining()));
     return program
         .setExpandAtFiles(false)
         .registerConverter(boolean.class, Main::truth)

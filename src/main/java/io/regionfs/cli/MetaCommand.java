@@ -128,8 +128,8 @@ final class MetaCommand implements Callable<Integer> {
       names = "--min-free",
       paramLabel = "SIZE",
       description =
-          "Take no changes while the state directory's disk has less free space. Default:"
-              + " ${DEFAULT-VALUE}.",
+          "Refuse changes while the state directory's disk has less free space: 1G, or 5%% of the"
+              + " disk. Default: ${DEFAULT-VALUE}.",
       defaultValue = "64M")
   private String minFree = "64M";
 
@@ -213,6 +213,7 @@ final class MetaCommand implements Callable<Integer> {
         throw new IllegalArgumentException("--id and --peers belong together: give both or none");
       }
       InetSocketAddress address = ReplicaAddresses.withRoomAbove(ofService(listen));
+      Path state = stateDirectory.toAbsolutePath().normalize();
       int number = id == null ? 1 : ReplicaAddresses.id(id);
       return new MetaOptions(
           number,
@@ -221,12 +222,12 @@ final class MetaCommand implements Callable<Integer> {
               : ReplicaAddresses.parse(peers, stateDirectory, this::warn),
           joins,
           address,
-          stateDirectory.toAbsolutePath().normalize(),
+          state,
           Duration.ofMillis(electionMillis),
           Duration.ofSeconds(UserInput.seconds("--release-after", releaseAfter)),
           leaseReads,
           !withoutFsync,
-          UserInput.size(minFree),
+          UserInput.size(minFree, () -> Capacities.filesystem(state)),
           metrics == null ? null : withPort(metrics),
           page == null ? null : withPort(page),
           fabric.request(),

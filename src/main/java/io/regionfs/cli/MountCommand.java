@@ -82,8 +82,8 @@ final class MountCommand implements Callable<Integer> {
       names = "--memory",
       paramLabel = "SIZE",
       description =
-          "Most memory to lend, as 512M, 4G, 1T. Default: half of what is free in the memory"
-              + " directory.")
+          "The most memory to lend: 512M, 4G, or 50%% of the host's memory (of the cgroup's limit, if"
+              + " that is lower). Default: half of the free space in the memory directory.")
   private @Nullable String memory;
 
   @Option(
@@ -263,7 +263,7 @@ final class MountCommand implements Callable<Integer> {
           mountPoint,
           replicas,
           listen == null ? null : Addresses.listen(listen),
-          memory == null ? 0 : UserInput.size(memory),
+          memory == null ? 0 : UserInput.size(memory, () -> Capacities.memory(Path.of("/"))),
           memoryDirectory.toAbsolutePath().normalize(),
           hugePages,
           stateDirectory == null

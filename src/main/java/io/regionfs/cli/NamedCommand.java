@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.HelpCommand;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /**
@@ -60,7 +61,12 @@ record NamedCommand(List<String> words, CommandLine command) {
 
   /** What it does, in one line. */
   String summary() {
-    String[] description = command.getCommandSpec().usageMessage().description();
+    return summary(command.getCommandSpec());
+  }
+
+  static String summary(CommandSpec command) {
+    String[] header = command.usageMessage().header();
+    String[] description = header.length > 0 ? header : command.usageMessage().description();
     return description.length == 0 ? "" : oneLine(description[0]);
   }
 

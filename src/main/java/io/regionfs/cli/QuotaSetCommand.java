@@ -43,7 +43,9 @@ final class QuotaSetCommand implements Callable<Integer> {
   @Option(
       names = "--bytes",
       paramLabel = "SIZE|none",
-      description = "How much memory files may use (512M, 10G). Holes use none.")
+      description =
+          "How much memory the files may use: 10G, or 25%% of what the hosts lend now. Holes use"
+              + " none.")
   private @Nullable String bytes;
 
   @Option(
@@ -104,9 +106,11 @@ final class QuotaSetCommand implements Callable<Integer> {
 
   private long size(String text) {
     try {
-      return UserInput.is(text, NONE) ? 0 : UserInput.size(text);
+      return UserInput.is(text, NONE)
+          ? 0
+          : UserInput.size(text, () -> Capacities.filesystem(directory));
     } catch (IllegalArgumentException e) {
-      throw wrong("--bytes: " + e.getMessage() + ", or 'none'");
+      throw wrong("--bytes: " + e.getMessage() + "; 'none' removes the limit");
     }
   }
 

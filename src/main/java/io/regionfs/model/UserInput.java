@@ -7,6 +7,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -20,6 +21,7 @@ import java.util.regex.Pattern;
 public final class UserInput {
   private static final Pattern SIZE =
       Pattern.compile("(\\d+(?:\\.\\d+)?)[\\s\\h]*([KMGTP]?)(?:I?B)?", Pattern.CASE_INSENSITIVE);
+  private static final Pattern PERCENT = Pattern.compile("(\\d+(?:\\.\\d+)?)\\h*%");
   private static final String UNITS = "KMGTP";
   private static final Pattern SECONDS =
       Pattern.compile("([+-]?\\d{1,18})\\h*s?", Pattern.CASE_INSENSITIVE);
@@ -69,6 +71,35 @@ public final class UserInput {
       throw new IllegalArgumentException("'" + text + "' is not a size between 1 byte and 7P");
     }
     return whole.longValueExact();
+  }
+
+  /**
+   * As {@link #size(String)}, or a percentage such as 50%.
+   *
+   * @param whole the bytes that are 100%; it is asked only for a percentage
+   */
+  public static long size(String text, LongSupplier whole) {
+    Matcher matcher = PERCENT.matcher(strip(text));
+    if (!matcher.matches()) {
+      if (!SIZE.matcher(strip(text)).matches()) {
+        throw new IllegalArgumentException(
+            "'"
+                + text
+                + "' is not a size: write bytes, a number with K, M, G, T or P (512M, 4G),"
+                + " or a percentage (50%)");
+      }
+      return size(text);
+    }
+    BigDecimal share = new BigDecimal(matcher.group(1)).movePointLeft(2);
+    if (share.signum() == 0 || share.compareTo(BigDecimal.ONE) > 0) {
+      throw new IllegalArgumentException("'" + text + "' is not a size above 0% and up to 100%");
+    }
+    long all = whole.getAsLong();
+    long bytes = share.multiply(BigDecimal.valueOf(all)).longValue();
+    if (bytes < 1) {
+      throw new IllegalArgumentException("'" + text + "' of " + Sizes.format(all) + " is nothing");
+    }
+    return bytes;
   }
 
   /** True for yes, true, on and 1; false for no, false, off and 0; empty for anything else. */

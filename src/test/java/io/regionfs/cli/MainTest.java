@@ -137,4 +137,27 @@ class MainTest {
     assertThat(run("mount", directory.toString(), "--encrypt=maybe")).isEqualTo(2);
     assertThat(err.toString()).contains("'maybe' is not yes or no");
   }
+
+  @Test
+  void helpListsEveryCommandOnceUnderItsTask() {
+    assertThat(run("help")).isZero();
+    assertThat(out.toString())
+        .containsSubsequence("Start and stop:", "  mount ", "Watch the cluster:", "  status ")
+        .doesNotContain("man-pages");
+    for (NamedCommand command : NamedCommand.allOf(Main.commandLine()).get(0).children()) {
+      assertThat(out.toString()).containsOnlyOnce("\n  " + command.name() + " ");
+    }
+    out.getBuffer().setLength(0);
+    assertThat(run("help", "quota")).isZero();
+    assertThat(out.toString()).contains("  list ");
+  }
+
+  @Test
+  void memoryMayBeAPercentage() {
+    // The name is read after the size.
+    assertThat(run("mount", directory.toString(), "-o", "memory=50%,name=a b")).isEqualTo(2);
+    assertThat(err.toString()).contains("'a b' is not a name");
+    assertThat(run("mount", directory.toString(), "--memory", "150%")).isEqualTo(2);
+    assertThat(err.toString()).contains("'150%' is not a size above 0% and up to 100%");
+  }
 }

@@ -51,4 +51,17 @@ class UserInputTest {
     assertThat(UserInput.hostName("BETA", hosts)).isEqualTo("BETA");
     assertThat(UserInput.hostName("beta", hosts)).isNotIn(hosts);
   }
+
+  @Test
+  void aSizeMayBeAPercentage() {
+    assertThat(UserInput.size("50%", () -> 4096)).isEqualTo(2048);
+    assertThat(UserInput.size(" 12.5 %\n", () -> 4096)).isEqualTo(512);
+    assertThat(UserInput.size("100%", () -> Long.MAX_VALUE)).isEqualTo(Long.MAX_VALUE);
+    assertThat(UserInput.size("1K", () -> 0)).isEqualTo(1024);
+    for (String text : List.of("%", "0%", "101%", "-5%", "5G%", "50%%", "0.001%")) {
+      assertThatThrownBy(() -> UserInput.size(text, () -> 4096))
+          .isInstanceOf(IllegalArgumentException.class)
+          .hasMessageContaining("'" + text + "'");
+    }
+  }
 }
