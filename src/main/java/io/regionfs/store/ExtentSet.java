@@ -7,7 +7,7 @@ import java.util.Arrays;
  * touch. Guarded by its owner's lock. Most regions have one range, and some a million. So the
  * ranges are in arrays of limited length, which take 16 bytes per range.
  */
-final class ExtentSet {
+public final class ExtentSet {
   private static final int MOST_IN_LEAF = 1024;
   private static final Leaf[] NONE = {};
 

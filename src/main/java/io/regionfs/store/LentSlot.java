@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Operations on a region that need only its slot. They take the region's lock, unless they say that
  * the caller holds it.
  */
-final class LentSlot {
+public final class LentSlot {
   private final RegionSlot slot;
   private final RegionLock lock;
   private final RegionContext host;

@@ -6,7 +6,7 @@ import io.regionfs.model.FallocateMode;
  * Operations that allocate or free memory of a region: truncating, allocating, punching holes. They
  * need the region's exclusive lock, and take it unless they say otherwise.
  */
-final class RegionShape {
+public final class RegionShape {
   private final RegionSlot slot;
   private final RegionMemory memory;
   private final RegionLock lock;
