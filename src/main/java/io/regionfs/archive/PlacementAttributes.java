@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +22,12 @@ import org.jspecify.annotations.Nullable;
 final class PlacementAttributes {
   static final String REPLICAS = "user.regionfs.replicas";
   static final String STRIPE = "user.regionfs.stripe";
+
+  /**
+   * It is set after a directory is filled, so that only files that were sealed are sealed again.
+   */
+  private static final String SEALED = "user.regionfs.sealed";
+
   static final String NO_STRIPES = "none";
 
   private static final String COMMENT = "comment";
@@ -35,9 +42,9 @@ final class PlacementAttributes {
   /** Those that can be set. */
   static List<String> of(FileStat stat) {
     if (stat.isDirectory()) {
-      return OF_DIRECTORIES;
+      return Stream.concat(OF_DIRECTORIES.stream(), Stream.of(SEALED)).toList();
     }
-    return stat.isFile() ? List.of(REPLICAS) : List.of();
+    return stat.isFile() ? List.of(REPLICAS, SEALED) : List.of();
   }
 
   static List<String> ofDirectories() {

@@ -236,7 +236,11 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     try {
       if (!sender.isClosed() && !sender.isSuspended() && hasRoom()) {
         directory.setReplicatesJournal(sender.replicated().isAvailable());
-        directory.setDelegateTo(node).setJournal(sender.journalId()).setTakesAllowances(true);
+        directory
+            .setDelegateTo(node)
+            .setJournal(sender.journalId())
+            .setTakesAllowances(true)
+            .setKnowsSeals(true);
       }
     } finally {
       sender.lock.unlock();
@@ -423,7 +427,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
             .setJournal(asked.journal)
             .setDirectory(asked.directory)
             .setReplicatesJournal(asked.replicated)
-            .setTakesAllowances(true);
+            .setTakesAllowances(true)
+            .setKnowsSeals(true);
     return service.send(Operation.newBuilder().setAcquire(acquire)).getAcquired();
   }
 

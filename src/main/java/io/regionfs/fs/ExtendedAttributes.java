@@ -47,6 +47,7 @@ final class ExtendedAttributes {
   private final HomeAttribute homes;
   private final ReplicasAttribute replicas;
   private final StripeAttribute stripes;
+  private final SealAttribute seals;
 
   /**
    * @param refresh brings the mappings of a file up to date
@@ -56,9 +57,11 @@ final class ExtendedAttributes {
       NodeId self,
       FsOptions options,
       ExportAttributes exports,
+      SealAttribute seals,
       Regions regions,
       Consumer<InodeId> refresh) {
     this.exports = exports;
+    this.seals = seals;
     this.homes = new HomeAttribute(metadata, regions, self);
     this.replicas = new ReplicasAttribute(metadata, regions);
     this.stripes = new StripeAttribute(metadata);
@@ -75,6 +78,7 @@ final class ExtendedAttributes {
       case HOME -> homes.get(inode);
       case REPLICAS -> replicas.get(inode);
       case STRIPE -> stripes.get(inode);
+      case Metadata.SEALED -> seals.get(inode);
       case LIFETIME -> exports.lifetime(inode);
       case EXPORTER -> exports.exporter(inode);
       case REFRESH -> {
@@ -114,6 +118,7 @@ final class ExtendedAttributes {
       case HOME -> homes.set(inode, value, flags);
       case REPLICAS -> replicas.set(inode, value, flags);
       case STRIPE -> stripes.set(inode, value, flags);
+      case Metadata.SEALED -> seals.set(inode, value);
       default -> {
         requireChangeable(name);
         metadata.setXattr(inode, name, value, flags);
@@ -126,6 +131,7 @@ final class ExtendedAttributes {
       case HOME -> homes.remove(inode);
       case REPLICAS -> replicas.remove(inode);
       case STRIPE -> stripes.remove(inode);
+      case Metadata.SEALED -> seals.remove(inode);
       default -> {
         requireChangeable(name);
         metadata.removeXattr(inode, name);

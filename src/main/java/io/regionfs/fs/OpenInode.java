@@ -52,6 +52,8 @@ final class OpenInode {
   @GuardedBy("lock")
   private boolean retired;
 
+  private volatile boolean joinedWriters;
+
   /**
    * @param policy says whether the file may be passed through to the kernel
    * @param keeper keeps the twins of mapped pages within their memory
@@ -97,7 +99,11 @@ final class OpenInode {
         // With that lease, the close is only queued. A file that seems ended may only be removed.
         atService.lapse();
       }
+      boolean wrote = atService.mayBeInSession();
       Attributes told = atService.begin(write);
+      if (write) {
+        joinedWriters = wrote || (told != null && told.atHome());
+      }
       if (opens == 0 && told != null && told.links() == 0) {
         throw new FsException(Errno.ENOENT, "inode " + id + " has no name any more");
       }
@@ -352,6 +358,16 @@ final class OpenInode {
     }
     long spare = file.allocatedBytes() - file.size();
     return spare >= 0 && spare < PAGE_BYTES ? file.size() : 0;
+  }
+
+  /** Whether the file is sealed at its last close, as far as this node knows. Needs no lock. */
+  boolean isSealPending() {
+    return region.isSealPending();
+  }
+
+  /** Whether the latest open for writing came before the close that would have sealed the file. */
+  boolean delaysSeal() {
+    return joinedWriters && isSealPending();
   }
 
   /** Whether the file is passed through to the kernel. Needs no lock. */

@@ -10,6 +10,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.RegionStat;
+import io.regionfs.model.Seal;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.TimeUnit;
@@ -79,6 +80,7 @@ final class OpenRegion {
   /** Set while the region is passed through. Changed under the lock, but read by any thread. */
   private volatile @Nullable BackingFile passed;
 
+  private volatile boolean sealPending;
   private volatile boolean lost;
   private volatile boolean ended;
   private volatile boolean unsettled;
@@ -104,7 +106,7 @@ final class OpenRegion {
     return region;
   }
 
-  /** The inode was removed while this node's lease had run out. */
+  /** The inode was removed or sealed while this node's lease had run out. */
   void lose() {
     lost = true;
   }
@@ -118,6 +120,10 @@ final class OpenRegion {
     ended = true;
   }
 
+  boolean isSealPending() {
+    return sealPending;
+  }
+
   boolean isEnded() {
     return ended;
   }
@@ -129,7 +135,8 @@ final class OpenRegion {
     }
     if (lost) {
       throw new FsException(
-          Errno.ESTALE, "inode " + id + " was removed while this node's lease had run out");
+          Errno.ESTALE,
+          "inode " + id + " was removed or sealed while this node's lease had run out");
     }
   }
 
@@ -144,6 +151,7 @@ final class OpenRegion {
    */
   void learn(Attributes attributes) {
     layout = attributes.layout();
+    sealPending = attributes.seal() == Seal.PENDING;
     untouched = attributes.size() == 0 && !attributes.atHome();
     justBegun = attributes.size() == 0 && attributes.atHome();
   }
@@ -188,6 +196,7 @@ final class OpenRegion {
   /** This node made the file, and no other node has had a write session before. */
   void created(Attributes file, boolean write) {
     layout = file.layout();
+    sealPending = file.seal() == Seal.PENDING;
     untouched = region == null && !write;
     if (write) {
       noEarlierThan(file.ctime());

@@ -42,6 +42,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private final OpenInodes inodes;
   private final FileAttributes attributes;
   private final ExtendedAttributes xattrs;
+  private final SealAttribute seals;
   private final Placement placement;
   private final PrefetchBuffer prefetched;
   private final SmallFiles smallFiles;
@@ -84,12 +85,14 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.lifetime = options.lifetime();
     this.replicas = options.replicas();
     this.attributes = new FileAttributes(metadata, regions, inodes);
+    this.seals = new SealAttribute(metadata, inodes.writtenCloses());
     this.xattrs =
         new ExtendedAttributes(
             metadata,
             self,
             options,
             new ExportAttributes(metadata, self, exporters),
+            seals,
             regions,
             this::refresh);
     this.placement = new Placement(metadata, new HomeChoice(metadata, regions, self));
@@ -241,7 +244,13 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @SuppressWarnings("MustBeClosed") // closed by the file
   private OpenFile open(InodeId inode, OpenFlags flags, Caller caller) {
     boolean keepsPages = keepsPages(inode, flags);
-    return file(inodes.open(inode, flags.write()), flags, keepsPages, caller);
+    OpenInodes.Hold hold = inodes.open(inode, flags.write());
+    if (flags.write() && hold.inode().delaysSeal()) {
+      hold.close();
+      seals.awaitLastClose(inode);
+      hold = inodes.open(inode, true);
+    }
+    return file(hold, flags, keepsPages, caller);
   }
 
   /**

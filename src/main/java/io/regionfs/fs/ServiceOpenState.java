@@ -147,10 +147,11 @@ final class ServiceOpenState {
     try {
       register(write);
     } catch (FsException e) {
-      if (e.errno() != Errno.ENOENT) {
+      if (e.errno() != Errno.ENOENT && e.errno() != Errno.EPERM) {
         throw e;
       }
-      LOG.warn("inode {} is gone since this node's lease ran out: {}", id, e.getMessage());
+      LOG.warn(
+          "inode {} is gone or sealed since this node's lease ran out: {}", id, e.getMessage());
       region.lose();
       endLeased();
       end();
@@ -217,10 +218,9 @@ final class ServiceOpenState {
       RegionStat stat = region.finalStat();
       boolean committed = closeWrite(stat);
       boolean nothingToSettle = region.endSession() || stat == null;
-      if (committed || nothingToSettle || attempt == SETTLE_ATTEMPTS) {
+      if (committed || nothingToSettle || attempt == SETTLE_ATTEMPTS || !beginSettling()) {
         return;
       }
-      join(true);
     }
   }
 
@@ -279,7 +279,7 @@ final class ServiceOpenState {
 
   /**
    * Opens a closed inode again to settle its values as {@link #endSession} does. Returns false if
-   * the inode no longer exists.
+   * the inode no longer exists, or is sealed by now.
    */
   private boolean beginSettling() {
     try {

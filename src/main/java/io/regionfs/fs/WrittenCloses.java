@@ -49,7 +49,7 @@ final class WrittenCloses {
 
   /** Returns false if the caller has to settle the inode now. */
   boolean add(OpenInode inode) {
-    if (!metadata.hasPartialLease(inode.id())) {
+    if (!metadata.hasPartialLease(inode.id()) || inode.isSealPending()) {
       return false;
     }
     boolean first;

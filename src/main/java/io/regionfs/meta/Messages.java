@@ -14,6 +14,7 @@ import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.model.Seal;
 import io.regionfs.model.SocketName;
 import io.regionfs.model.UserNamespace;
 import io.regionfs.proto.Caller;
@@ -82,7 +83,8 @@ public final class Messages {
         message.getAtHome(),
         message.getCapability(),
         message.getDevice(),
-        layout(message));
+        layout(message),
+        message.getSealed() ? Seal.SEALED : message.getSealPending() ? Seal.PENDING : Seal.NONE);
   }
 
   /** The layout of a file. One of version 0 travels in the fields that all releases know. */

@@ -47,6 +47,12 @@ public interface Metadata extends AutoCloseable {
   String STRIPE = "regionfs.stripe";
 
   /**
+   * The extended attribute that seals a file, or the new files of a directory. New directories
+   * inherit it. The service chooses its value, and refuses to remove it from a file.
+   */
+  String SEALED = "regionfs.sealed";
+
+  /**
    * The extended attribute that says on how many hosts the bytes of a file should be, as one digit.
    * What is made in a directory inherits it.
    */

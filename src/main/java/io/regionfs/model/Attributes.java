@@ -30,7 +30,8 @@ public record Attributes(
     boolean atHome,
     boolean capability,
     int device,
-    Layout layout) {
+    Layout layout,
+    Seal seal) {
   /** For an inode that is no device, and has at most one host. */
   public Attributes(
       InodeId inode,
@@ -64,12 +65,17 @@ public record Attributes(
         atHome,
         capability,
         0,
-        Layout.plain(home));
+        Layout.plain(home),
+        Seal.NONE);
   }
 
   /** The node that has the size of a file; {@link NodeId#NONE} for other types. */
   public NodeId home() {
     return layout.home();
+  }
+
+  public boolean isSealed() {
+    return seal == Seal.SEALED;
   }
 
   /** Whether the node is the primary of a part of the file. */
@@ -99,7 +105,8 @@ public record Attributes(
         atHome,
         capability,
         device,
-        layout);
+        layout,
+        seal);
   }
 
   /**
@@ -125,6 +132,7 @@ public record Attributes(
         atHome,
         capability,
         device,
-        layout);
+        layout,
+        seal);
   }
 }

@@ -14,6 +14,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.model.Seal;
 import io.regionfs.model.StaleLayoutException;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyReport;
@@ -271,7 +272,23 @@ final class MovingHomes implements AutoCloseable {
   static Attributes file(InodeId inode, Layout layout) {
     Instant time = Instant.EPOCH;
     return new Attributes(
-        inode, FileType.FILE, 0644, 0, 0, 1, 0, 0, time, time, time, time, true, false, 0, layout);
+        inode,
+        FileType.FILE,
+        0644,
+        0,
+        0,
+        1,
+        0,
+        0,
+        time,
+        time,
+        time,
+        time,
+        true,
+        false,
+        0,
+        layout,
+        Seal.NONE);
   }
 
   /** Tells the service of a file whose regions the caller makes. */

@@ -5,6 +5,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
+import io.regionfs.model.Seal;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
@@ -88,7 +89,8 @@ final class MemoryInode {
         false,
         false,
         device,
-        Layout.NONE);
+        Layout.NONE,
+        Seal.NONE);
   }
 
   /** When bytes last changed, unless utimens came later. */

@@ -48,6 +48,7 @@ final class DirectoryTree {
             (orHeld && inodes.delegations().holder(inode.id) == node)
                 || (isDelegable(node, inodes, inode)
                     && (acquire.getTakesAllowances() || !inodes.quotas().coverAny(inode))
+                    && (acquire.getKnowsSeals() || !Seals.concern(inode))
                     && (acquire.getReplicatesJournal() || !JournalBackupCommands.concern(inode)));
     List<Inode> all = new ArrayList<>();
     Deque<Directory> next = new ArrayDeque<>();

@@ -235,6 +235,8 @@ class Inode {
             .setCapability(hasCapability())
             .setNoXattrs((xattrs == null || xattrs.isEmpty()) && !StoredLayouts.isInXattrs(layout))
             .setDevice(device())
+            .setSealed(Seals.isSealed(this))
+            .setSealPending(Seals.isPending(this))
             .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this))
             .addAllCopies(Messages.numbers(layout.part(0).inSync()));
     if (layout.isStriped()) {

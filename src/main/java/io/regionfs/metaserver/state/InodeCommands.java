@@ -24,8 +24,10 @@ final class InodeCommands {
 
   private final Inodes inodes;
   private final LayoutCommands layouts;
+  private final Seals seals;
 
-  InodeCommands(Inodes inodes, LayoutCommands layouts) {
+  InodeCommands(Inodes inodes, LayoutCommands layouts, Seals seals) {
+    this.seals = seals;
     this.layouts = layouts;
     this.inodes = inodes;
   }
@@ -77,10 +79,20 @@ final class InodeCommands {
     if (Acl.isName(set.getName())) {
       return setAcl(inode, set, now);
     }
+    if (set.getName().equals(Seals.NAME)) {
+      return seal(inode, now);
+    }
     put(inode, inodes.shared(set.getName()), set.getValue(), set.getFlags(), limit(set));
     layouts.followXattrs(inode);
     inode.changed(now);
     inodes.mayHaveGivenPrivileges(inode);
+    return FixedReplies.DONE;
+  }
+
+  private Reply seal(Inode inode, Stamp now) {
+    seals.seal(inode);
+    inodes.touch(inode);
+    inode.changed(now);
     return FixedReplies.DONE;
   }
 
@@ -123,6 +135,9 @@ final class InodeCommands {
   /** As in Linux, removing an ACL that does not exist is no error, and the mode stays. */
   Reply removeXattr(RemoveXattr remove, Stamp now) {
     Inode inode = inodes.get(remove.getInode());
+    if (remove.getName().equals(Seals.NAME)) {
+      Seals.checkRemovable(inode);
+    }
     if (Acl.isName(remove.getName())) {
       checkHasAcl(inode);
       drop(inode, remove.getName());
@@ -159,6 +174,7 @@ final class InodeCommands {
    * it says of new files.
    */
   void inherit(Directory parent, Create create, Inode made) {
+    seals.inherit(parent, made);
     ByteString home = homeOfNew(parent);
     if (made.isDirectory() && !home.isEmpty()) {
       put(made, HOME, home);

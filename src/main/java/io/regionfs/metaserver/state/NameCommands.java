@@ -100,6 +100,7 @@ final class NameCommands {
             && nodes.isLiving(create.getDelegateTo())
             && (create.getTakesAllowances() || !inodes.quotas().coverAny(inode))
             && (create.getReplicatesJournal() || !JournalBackupCommands.concern(inode))
+            && (create.getKnowsSeals() || !Seals.concern(inode))
             && PlacementXattrs.stripe(inode).isEmpty()
         ? delegated(inode, create, reply)
         : reply;

@@ -48,9 +48,10 @@ public final class Namespace {
   private final LockCommands locks = new LockCommands(inodes, nodes, mutations);
   private final ReplyCache replyCache = new ReplyCache();
   private final ExportCommands exports = new ExportCommands(inodes, nodes, mutations);
-  private final Sessions sessions = new Sessions(inodes, nodes, locks, exports);
+  private final Seals seals = new Seals(inodes, nodes);
+  private final Sessions sessions = new Sessions(inodes, nodes, locks, exports, seals);
   private final LayoutCommands layouts = new LayoutCommands(inodes, nodes);
-  private final InodeCommands inodeCommands = new InodeCommands(inodes, layouts);
+  private final InodeCommands inodeCommands = new InodeCommands(inodes, layouts, seals);
   private final QuotaCommands quotas = new QuotaCommands(inodes);
   private final AllowanceCommands allowances = new AllowanceCommands(inodes, nodes);
   private final NameCommands names =

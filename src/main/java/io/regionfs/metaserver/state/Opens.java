@@ -76,6 +76,10 @@ final class Opens {
     return nodes.entrySet().stream().filter(Map.Entry::getValue).map(Map.Entry::getKey).toList();
   }
 
+  boolean writes(int node) {
+    return nodes.getOrDefault(node, false);
+  }
+
   boolean isOpen() {
     return !nodes.isEmpty();
   }

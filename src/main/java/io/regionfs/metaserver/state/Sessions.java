@@ -26,8 +26,10 @@ final class Sessions {
   private final Nodes nodes;
   private final LockCommands locks;
   private final ExportCommands exports;
+  private final Seals seals;
 
-  Sessions(Inodes inodes, Nodes nodes, LockCommands locks, ExportCommands exports) {
+  Sessions(Inodes inodes, Nodes nodes, LockCommands locks, ExportCommands exports, Seals seals) {
+    this.seals = seals;
     this.exports = exports;
     this.inodes = inodes;
     this.nodes = nodes;
@@ -50,6 +52,9 @@ final class Sessions {
     exports.checkLives(inode.id);
     if (open.getWrite() && inode.type() != FileType.FILE_TYPE_FILE) {
       throw new RefusedException(Errno.EISDIR, "only files are written");
+    }
+    if (open.getWrite()) {
+      seals.beforeWriting(inode);
     }
     Reply reply = FixedReplies.attributes(inode);
     begin(inode, open.getNode(), open.getWrite());
@@ -97,7 +102,11 @@ final class Sessions {
     if (close.hasAtime()) {
       inode.readAt(Messages.nanos(close.getAtime()));
     }
+    boolean wrote = inode.opens != null && inode.opens.writes(close.getNode());
     endSession(inode, close, now);
+    if (wrote) {
+      seals.writerClosed(inode);
+    }
     if (close.getWrite()) {
       return FixedReplies.attributes(inode);
     }
@@ -157,6 +166,7 @@ final class Sessions {
       inodes.touch(inode);
       inode.settle(values, now);
       inode.setAtHome(false);
+      seals.settled(inode);
       inodes.quotas().settled(inode, bytes);
     }
     return FixedReplies.DONE;

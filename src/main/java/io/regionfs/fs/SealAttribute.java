@@ -1,0 +1,69 @@
+package io.regionfs.fs;
+
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Seal;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The attribute {@code regionfs.sealed}: "1" on a sealed file and on a directory that seals its new
+ * files, "pending" on a file that is sealed at its last close.
+ */
+final class SealAttribute {
+  private static final byte[] NAME = Metadata.SEALED.getBytes(StandardCharsets.UTF_8);
+  private static final String SEALED = "1";
+  private static final String PENDING = "pending";
+
+  /**
+   * close(2) returns before the kernel tells the node, and {@link WrittenCloses} holds closes back.
+   * So a file may seem open for this long after a program has closed it.
+   */
+  private static final long CLOSING_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
+
+  private final Metadata metadata;
+  private final WrittenCloses closes;
+
+  SealAttribute(Metadata metadata, WrittenCloses closes) {
+    this.metadata = metadata;
+    this.closes = closes;
+  }
+
+  byte[] get(InodeId inode) {
+    String stored = new String(metadata.xattr(inode, NAME), StandardCharsets.UTF_8);
+    return (stored.equals(SEALED) ? SEALED : PENDING).getBytes(StandardCharsets.UTF_8);
+  }
+
+  /** Accepts both values that {@link #get} returns, so that a copy can get its original's. */
+  void set(InodeId inode, byte[] value) {
+    String text = new String(value, StandardCharsets.UTF_8).strip();
+    if (!text.equals(SEALED) && !text.equals(PENDING)) {
+      throw AttributeRefusal.of(Metadata.SEALED, Errno.EINVAL, "it can only be set to 1");
+    }
+    closes.flush();
+    if (!metadata.attributes(inode).isSealed()) {
+      metadata.setXattr(inode, NAME, SEALED.getBytes(StandardCharsets.UTF_8), 0);
+      awaitLastClose(inode);
+    }
+  }
+
+  void remove(InodeId inode) {
+    metadata.removeXattr(inode, NAME);
+  }
+
+  /** Waits for a close that may be on its way, and that would seal the file. */
+  void awaitLastClose(InodeId file) {
+    long start = System.nanoTime();
+    for (long pause = 1;
+        metadata.attributes(file).seal() == Seal.PENDING
+            && System.nanoTime() - start < CLOSING_NANOS;
+        pause *= 2) {
+      try {
+        Thread.sleep(Math.min(pause, 32));
+      } catch (InterruptedException e) {
+        throw OpenInode.interrupted(file, e);
+      }
+    }
+  }
+}

@@ -1,0 +1,105 @@
+package io.regionfs.daemon;
+
+import static io.regionfs.daemon.ModelFile.CALLER;
+import static io.regionfs.daemon.ModelFile.O_RDWR;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.daemon.InProcessCluster.Host;
+import io.regionfs.fs.FileSystem;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+
+/** A cluster in this process, and what programs do with sealed files there. */
+final class SealedCluster implements AutoCloseable {
+  static final int MIB = 1 << 20;
+
+  final InProcessCluster cluster;
+  private final List<Host> hosts = new ArrayList<>();
+  private final List<ModelFile.Place> directories = new ArrayList<>();
+  private final Random random = new Random(35);
+  private int names;
+
+  SealedCluster() throws IOException {
+    cluster = new InProcessCluster();
+  }
+
+  void addHosts(Path directory, int count, long memoryBytes) throws Exception {
+    for (int i = 0; i < count; i++) {
+      hosts.add(cluster.add(directory, memoryBytes, List.of("nopassthrough")));
+    }
+  }
+
+  Host host(int index) {
+    return hosts.get(index);
+  }
+
+  InodeId directory(Host host, InodeId parent) {
+    Name name = Name.of("d" + names++);
+    directories.add(new ModelFile.Place(parent, name));
+    return host.files().makeDirectory(parent, name, 0777, CALLER).inode();
+  }
+
+  /** As a kernel does before it uses an inode. This recalls the directories of other hosts. */
+  void lookUpDirectories(Host host) {
+    directories.forEach(place -> host.files().lookup(place.directory(), place.name()));
+  }
+
+  /** A file with random bytes that the host still has open for writing. */
+  ModelFile create(Host host, InodeId directory, int size) {
+    Name name = Name.of("f" + names++);
+    FileSystem.Created created = host.files().create(directory, name, 0666, O_RDWR, CALLER);
+    ModelFile file =
+        new ModelFile(created.attributes().inode(), new ModelFile.Place(directory, name));
+    file.descriptors.put(host, created.file());
+    byte[] bytes = new byte[size];
+    random.nextBytes(bytes);
+    for (int at = 0; at < size; at += MIB) {
+      file.write(host, at, Arrays.copyOfRange(bytes, at, Math.min(size, at + MIB)), false);
+    }
+    file.image = size == 0 ? file.image : file.image.write(0, bytes);
+    return file;
+  }
+
+  ModelFile sealed(Host host, InodeId directory, int size) {
+    ModelFile file = create(host, directory, size);
+    file.close(host);
+    seal(host, file.inode);
+    return file;
+  }
+
+  static byte[] attribute(String name) {
+    return ("user.regionfs." + name).getBytes(UTF_8);
+  }
+
+  static void set(Host host, InodeId inode, String name, String value) {
+    host.files().setXattr(inode, attribute(name), value.getBytes(UTF_8), 0, CALLER);
+  }
+
+  static void seal(Host host, InodeId inode) {
+    set(host, inode, "sealed", "1");
+  }
+
+  static String sealOf(Host host, InodeId inode) {
+    return new String(host.files().xattr(inode, attribute("sealed")), UTF_8);
+  }
+
+  static void assertFails(Errno errno, Runnable call) {
+    assertThatThrownBy(call::run)
+        .isInstanceOfSatisfying(FsException.class, e -> assertThat(e.errno()).isEqualTo(errno));
+  }
+
+  @Override
+  public void close() {
+    cluster.close();
+  }
+}
