@@ -411,5 +411,7 @@ for name, row in figures.items():
     texts = (f"{k} {v:.2f}" if isinstance(v, float) else f"{k} {v}" for k, v in row.items())
     print(f"{name:21s}{met:7s}" + "  ".join(texts))
 if target:
+    with open(path("run")) as file:
+        figures["run"] = dict(line.rstrip("\n").split("=", 1) for line in file)
     with open(target, "w") as file:
         json.dump(figures, file, indent=2)

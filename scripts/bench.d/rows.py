@@ -1,0 +1,140 @@
+"""What publish.py calls the rows of scripts/bench, and in which order it shows them.
+
+A row without a line here is published under its own name, in the section of the part that its name begins with.
+"""
+
+from dataclasses import dataclass, field
+
+PEERS = {"glusterfs": "GlusterFS", "moosefs": "MooseFS", "sshfs": "sshfs"}
+LIMITS = {"libfuse3": "C on libfuse3", "tmpfs": "tmpfs"}
+
+
+@dataclass(frozen=True)
+class Section:
+    """The rows of one part. In a row that compares peers, the label ends with its unit: ", s" if less is better."""
+
+    part: str
+    title: str
+    labels: dict[str, str] = field(default_factory=dict)
+    note: str = ""
+
+
+SMALL_FILE_STEPS = {"create": "create", "stat": "first `stat`", "read": "open and read", "unlink": "remove"}
+PROGRAMS = {1: "1 program", 4: "4 programs"}
+BLOCKS = {"4k": "4 KiB", "1m": "1 MiB"}
+
+SECTIONS = (
+    Section("programs", "Programs on another host's files", {
+        "programs_sed": "`sed` on 100 MB, s",
+        "programs_gawk": "`gawk` on 100 MB, s",
+        "programs_gawk_again": "`gawk`, second run, s",
+        "programs_mapping": "scan a remote mapping of 256 MB, s",
+        "programs_mapping_again": "scan a remote mapping, second run, s",
+        "programs_sqlite": "SQLite, 20,000 lookups, s",
+        "programs_list": "`ls -lR` of 1,400 remote files, s",
+        "programs_grep": "`grep -r` of 1,400 remote files, s",
+        "programs_grep_again": "`grep -r` of remote files, second run, s",
+        "programs_numpy": "`import numpy`, s",
+        "programs_numpy_again": "`import numpy`, second run, s",
+        "programs_shared_creates": "2 hosts create files in one directory, per s",
+        "programs_tail_home": "appends on the home beside `tail -f`, rate to without it",
+        "programs_tail_far": "appends from another host beside `tail -f`, rate to without it"}),
+    Section("peers", "Small files and raw transfers", {
+        **{f"small_{step}_{count}": f"{text}, local file of 4 KiB, {programs}, per s"
+           for step, text in SMALL_FILE_STEPS.items() for count, programs in PROGRAMS.items()},
+        "tree_untar": "`tar -x` of 1,500 local files, s",
+        "tree_list": "`ls -lR` of 1,500 local files, s",
+        "tree_grep": "`grep -r` of 1,500 local files, s",
+        "tree_remove": "`rm -r` of 1,500 local files, s",
+        **{f"far_{kind}_4k_{count}": f"random remote {kind}s of 4 KiB, {programs}, per s"
+           for kind in ("read", "write") for count, programs in PROGRAMS.items()},
+        **{f"far_{kind}_1m": f"sequential remote {kind}s, MB/s" for kind in ("read", "write")}},
+        "A local file is used on the host that created it, a remote file on the other host."),
+    Section("sealed", "Sealed files"),
+    Section("origin", "A cache in front of a directory"),
+    Section("evict", "Directories that evict"),
+    Section("transfers", "Reading and writing another host's file", {
+        "sequential_read": "sequential remote reads, throughput to `iperf3`",
+        "sequential_write": "sequential remote writes, throughput to `iperf3`",
+        "random_read_4k": "random read of 4 KiB, time to a local read plus a bare RDMA read",
+        "truncate_1TiB": "truncate a file to 1 TiB"}),
+    Section("mapping", "Local files and mappings", {
+        **{f"home_{kind}_{block}": f"{text.format(size)}, rate to tmpfs"
+           for kind, text in (("read", "local `pread` of {}"), ("write", "local `pwrite` of {}"),
+                              ("load", "copy {} from a local mapping"), ("store", "copy {} to a local mapping"))
+           for block, size in BLOCKS.items()},
+        "mapped_fault_4k": "page fault on a remote file, time to a `pread`",
+        "mapped_scan": "scan a remote mapping, throughput to `pread`"}),
+    Section("pool", "Replication, striping, quotas and moves", {
+        "copies_read_4k": "2 replicas: reads of 4 KiB, rate",
+        "copies_write_4k": "2 replicas: write of 4 KiB, time",
+        "copies_read_1m": "2 replicas: reads of 1 MiB, rate",
+        "copies_write_1m": "2 replicas: writes of 1 MiB, rate",
+        **{f"copies_{step}_small": f"2 replicas: {text}, files of 4 KiB, rate" for step, text in SMALL_FILE_STEPS.items()},
+        **{f"stripes_{kind}_{row}": f"2 stripes: {kind}s of 1 MiB{links}, rate"
+           for row, links in (("1m", ""), ("link", " over links of 1.6 Gbit/s")) for kind in ("read", "write")},
+        **{f"quota_{step}_small": f"quota: {text}, files of 4 KiB, rate" for step, text in SMALL_FILE_STEPS.items()},
+        "move": "move a file, throughput to bare RDMA reads",
+        "read_during_move": "read a file while it moves, throughput to before"},
+        "Ratios are to a plain file, unless the row says otherwise."),
+    Section("encryption", "Secret and encryption", {
+        f"{kind}_{row}": f"{setting}: {text}, rate"
+        for kind, setting in (("secret", "with a secret"), ("encrypted", "encrypted"))
+        for row, text in (("calls", "calls"), ("read_4k", "reads of 4 KiB"), ("read_1m", "reads of 1 MiB"))},
+        "Ratios are to a connection without secret and encryption."),
+    Section("transport", "FUSE requests", {
+        **{f"requests_{kind}_{count}": f"{kind}, {programs}, `-o nopassthrough`"
+           for kind in ("read", "write", "mixed") for count, programs in PROGRAMS.items()},
+        **{f"default_{kind}_4": f"{kind}, 4 programs, default options" for kind in ("read", "write", "mixed")},
+        "requests_auto": "the transport that `auto` chose, to the best one"},
+        "Requests of 4 KiB per second on a local file, to a filesystem in C on libfuse 2."),
+    Section("library", "The Java library", {
+        "library_read_4k": "`Region.read` of 4 KiB, time to a bare RDMA read",
+        "library_mount_4k": "`pread` through a mount, time to `Region.read`",
+        "library_64_threads": "reads of 64 threads, rate to bare RDMA reads"}),
+    Section("key-values", "The example key-value store", {
+        "key_value_gets_1": "gets of 1 client, rate to Redis",
+        "key_value_gets_16": "gets of 16 clients, rate to Redis"}),
+    Section("up", "Starting a cluster"),
+    Section("embedded", "A mount with its own metadata service", {
+        "start_embedded": "mount",
+        "creates_embedded": "files created by 8 programs",
+        "idle_embedded": "memory when idle"}),
+    Section("replicas", "Three metadata replicas", {
+        "stat_in_kernel": "`stat` from the kernel's cache, time to C on libfuse3",
+        "stat_in_node": "`stat` from the node's cache, time to C on libfuse3",
+        "creates_replicated": "files created by 8 programs on 2 hosts",
+        "fail_over": "pause when the leader is killed",
+        "idle_node": "memory of an idle node",
+        "idle_replica": "memory of an idle metadata replica"}),
+    Section("changes", "Metadata throughput", {
+        "changes": "commits of 64 callers, rate to the bare Raft engine",
+        "changes_delegated": "changes of 64 hosts in delegated directories"}),
+    Section("capacity", "Metadata capacity", {
+        "heap": "heap of the service, bytes for each file",
+        "snapshot": "pause for a snapshot"}),
+    Section("sizes", "Large directories and files", {
+        "sizes_names": "create names in one directory",
+        "sizes_lookups": "look them up",
+        "sizes_extents": "write random pages of a file of 1 TiB",
+        "sizes_open_files": "open files and keep them open",
+        "sizes_mappings": "map these files"},
+        "Ratios are the speed of the last tenth of the operations to that of the first."),
+    Section("hosts", "Many hosts"),
+    Section("rdma", "RDMA devices", {
+        f"{device}_{row}": f"{device}: {text}"
+        for device in ("device", "siw", "rxe")
+        for row, text in (
+            ("read_4k", "read of 4 KiB, time to C"), ("write_4k", "write of 4 KiB, time to C"),
+            ("read_1m", "reads of 1 MiB, throughput to C"), ("write_1m", "writes of 1 MiB, throughput to C"),
+            ("mount", "read of 4 KiB through a mount"), ("mount_soft", "the same over the software device"))}),
+)
+
+# The part 'transfers' has the same figures.
+LEFT_OUT = {"far_read_to_iperf3", "far_write_to_iperf3"}
+
+# Their targets are ratios to tmpfs, not to the best peer.
+TARGET_IS_TMPFS = {"programs_gawk_again", "programs_mapping_again"}
+
+# The README's rows. It also shows those in which a peer is ahead by most.
+HEADLINES = ("programs_sqlite", "programs_grep", "tree_untar", "far_read_1m", "home_read_4k", "sequential_read")
