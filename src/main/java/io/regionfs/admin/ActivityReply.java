@@ -25,6 +25,8 @@ public record ActivityReply(
    * state}.
    *
    * @param state up, silent or down
+   * @param copies how many backups of other hosts' files it has; {@code usedBytes} includes their
+   *     {@code copyBytes}
    */
   public record Host(
       long id,
@@ -35,6 +37,8 @@ public record ActivityReply(
       long usedBytes,
       long pinnedBytes,
       long files,
+      long copies,
+      long copyBytes,
       long passthroughFiles,
       long pageCacheHits,
       long pageCacheMisses,

@@ -123,7 +123,14 @@ public record NodeStatus(
       long term,
       List<Replica> replicas,
       @Nullable String trouble)
-      implements Json.Sparse {}
+      implements Json.Sparse {
+    /**
+     * The number of files that commands show: all inodes below the root, as a quota counts them.
+     */
+    public long files() {
+      return inodes == null ? 0 : Math.max(0, inodes - 1);
+    }
+  }
 
   /** A replica of the metadata service. */
   public record Replica(long id, String address, boolean reachable, boolean leads) {}

@@ -98,10 +98,13 @@ final class DoctorCommand implements Callable<Integer> {
   }
 
   private static void print(List<Finding> findings, PrintWriter out) {
+    Screen screen = Screen.ofOutput();
     for (Finding finding : findings) {
-      out.printf("%-4s  %-12s %s%n", word(finding), finding.check(), finding.found());
+      screen
+          .wrap("%-4s  %-12s ".formatted(word(finding), finding.check()), finding.found())
+          .forEach(out::println);
       if (!finding.advice().isEmpty()) {
-        out.printf("      %-12s → %s%n", "", finding.advice());
+        screen.wrap("      %-12s → ".formatted(""), finding.advice()).forEach(out::println);
       }
     }
   }

@@ -17,7 +17,7 @@ final class FabricText {
         Sizes.format(regions.pinnedBytes())
             + " of "
             + Sizes.format(fabric.pinnedLimitBytes())
-            + " for other hosts to reach, "
+            + " for remote access, "
             + Sizes.format(fabric.registeredBytes())
             + " registered in all");
     if (fabric.port() == SOFTWARE_PORT) {

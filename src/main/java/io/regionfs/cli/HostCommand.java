@@ -38,7 +38,8 @@ final class HostCommand implements Runnable {
         question.ask(
             ControlCommand.HOSTS,
             new ControlCommand.Empty(),
-            (answer, out) -> StatusText.nodes(answer.hosts(), out));
+            (answer, out) ->
+                StatusText.hosts(answer.hosts()).lines(Screen.ofOutput()).forEach(out::println));
     return Main.DONE;
   }
 

@@ -1,5 +1,8 @@
 package io.regionfs.cli;
 
+import static io.regionfs.cli.Table.number;
+import static io.regionfs.cli.Table.text;
+
 import io.regionfs.admin.Json;
 import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.auth.Refusal;
@@ -72,7 +75,8 @@ final class MetaStatusCommand implements Callable<Integer> {
     } else {
       print(answers, out);
       if (areOpen(answers)) {
-        StatusText.line(out, "access", "OPEN to whoever reaches the replicas: " + OpenPorts.ADVICE);
+        StatusText.line(
+            out, "access", "OPEN to anyone who reaches the replicas: " + OpenPorts.ADVICE);
       }
       if (answers.stream().anyMatch(one -> one.reply() != null && one.reply().getEncryptsLog())) {
         StatusText.line(
@@ -187,32 +191,38 @@ final class MetaStatusCommand implements Callable<Integer> {
                 .orElse(answered ? "none" : "not known")
             + ", term "
             + term(answers));
-    String column =
-        StatusText.addressColumn(answers.stream().map(one -> Addresses.text(one.address())));
-    String form = "%-3s " + column + " %-9s %6s %10s %10s %10s %10s  %-9s %s%n";
+    for (ReplicaCalls.Answer answer : answers) {
+      AdministrationReply reply = answer.reply();
+      String trouble = reply == null ? "does not answer: " + answer.error() : reply.getTrouble();
+      if (!trouble.isEmpty()) {
+        StatusText.line(
+            out, "TROUBLE", "replica at " + Addresses.text(answer.address()) + ": " + trouble);
+      }
+    }
     out.println();
-    out.printf(
-        form,
-        "id",
-        "address",
-        "role",
-        "term",
-        "applied",
-        "log",
-        "snapshot",
-        "log size",
-        "version",
-        "state");
+    table(answers).lines(Screen.ofOutput()).forEach(out::println);
+  }
+
+  private static Table table(List<ReplicaCalls.Answer> answers) {
+    Table table =
+        new Table(
+            text("id"),
+            text("address"),
+            text("role"),
+            number("term").optional(3),
+            number("applied"),
+            number("log").optional(4),
+            number("snapshot").optional(1),
+            number("log size").optional(2),
+            text("version"));
     for (ReplicaCalls.Answer answer : answers) {
       AdministrationReply reply = answer.reply();
       String id = answer.id() == 0 ? "?" : Integer.toString(answer.id());
       String address = Addresses.text(answer.address());
       if (reply == null) {
-        String error = "does not answer: " + answer.error();
-        out.printf(form, id, address, "-", "-", "-", "-", "-", "-", "-", error);
+        table.row(id, address, "no answer");
       } else {
-        out.printf(
-            form,
+        table.row(
             id,
             address,
             role(answer, answers),
@@ -221,9 +231,9 @@ final class MetaStatusCommand implements Callable<Integer> {
             reply.getLastLogIndex(),
             reply.getSnapshotIndex(),
             Sizes.format(reply.getLogBytes()),
-            StatusText.version(reply.getVersion()),
-            reply.getTrouble().isEmpty() ? "ok" : reply.getTrouble());
+            StatusText.version(reply.getVersion()));
       }
     }
+    return table;
   }
 }

@@ -1,10 +1,15 @@
 package io.regionfs.cli;
 
+import static io.regionfs.cli.Table.number;
+import static io.regionfs.cli.Table.text;
+
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.daemon.OpenPorts;
+import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import java.io.PrintWriter;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -12,69 +17,88 @@ import org.jspecify.annotations.Nullable;
 
 /** Formats the answer to {@code status} for display. */
 final class StatusText {
+  private static final int LABEL_COLUMNS = 12;
+
   private StatusText() {}
 
   static void print(NodeStatus status, PrintWriter out) {
+    List<NodeStatus.Trouble> troubles = troubles(status);
+    Screen screen = Screen.ofOutput();
+    screen.wrap("", verdict(status, troubles.size())).forEach(out::println);
+    for (NodeStatus.Trouble trouble : troubles) {
+      line(out, "TROUBLE", TopTable.problem(trouble));
+      screen.wrap(" ".repeat(LABEL_COLUMNS) + "-> ", TopTable.cure(trouble)).forEach(out::println);
+    }
+    out.println();
+    mount(status, out);
+    memory(status, out);
+    line(out, "data calls", calls(status.homeCalls()));
+    if (!status.nodes().isEmpty()) {
+      out.println();
+      hosts(status.nodes()).lines(screen).forEach(out::println);
+    }
+  }
+
+  private static String verdict(NodeStatus status, int problems) {
+    List<String> facts = new ArrayList<>();
+    List<HostMessages.Host> hosts =
+        status.nodes().stream().filter(host -> !host.program()).toList();
+    if (!hosts.isEmpty()) {
+      facts.add(hostsUp(hosts.stream().filter(HostMessages.Host::alive).count(), hosts.size()));
+    }
+    if (status.metadata().reachable()) {
+      facts.add(Counts.files(status.metadata().files()));
+    }
+    NodeStatus.Capacity capacity = status.capacity();
+    if (capacity.clusterBytes() != null && capacity.clusterUsedBytes() != null) {
+      facts.add(used(capacity.clusterUsedBytes(), capacity.clusterBytes()));
+    }
+    return (problems == 0 ? "All is well" : Counts.of(problems, "problem"))
+        + (facts.isEmpty() ? "" : ": " + String.join(", ", facts));
+  }
+
+  static String hostsUp(long up, long all) {
+    return (up == all ? "" : up + " of ") + Counts.of(all, "host") + " up";
+  }
+
+  private static void mount(NodeStatus status, PrintWriter out) {
     NodeStatus.Node node = status.node();
     NodeStatus.Service metadata = status.metadata();
-    NodeStatus.Capacity capacity = status.capacity();
-    NodeStatus.Device fabric = status.fabric();
-    line(out, "mount", node.mountPoint() + "  (process " + node.pid() + ")");
-    line(
-        out,
-        "node",
-        node.id()
-            + " "
-            + node.name()
-            + ", calls at "
-            + node.rpcAddress()
-            + ", memory at "
-            + node.dataAddress());
+    line(out, "mount", node.mountPoint() + " (process " + node.pid() + ")");
+    line(out, "host", node.name());
+    line(out, "ports", node.rpcAddress() + " for calls, " + node.dataAddress() + " for data");
     line(
         out,
         "access",
         node.openToAll()
-            ? "OPEN to whoever reaches these ports: " + OpenPorts.ADVICE
+            ? "OPEN to anyone who reaches these ports: " + OpenPorts.ADVICE
             : node.secret()
                 ? "for hosts that know the cluster's secret"
-                    + (fabric.encrypted() ? ", encrypted" : "")
+                    + (status.fabric().encrypted() ? ", encrypted" : "")
                 : "from this host only");
-    line(out, "requests", "from the kernel by " + node.transport());
-    line(out, "files here", "served " + node.filesAtHome());
-    pageCache(status.pageCache(), out);
-    line(out, "fabric", fabric.description());
+    line(out, "fabric", status.fabric().description());
     line(
         out,
         "metadata",
         metadata.reachable()
             ? metadata.leader()
-                + (Boolean.TRUE.equals(metadata.embedded()) ? " (in this node)" : "")
-                + ", "
-                + metadata.inodes()
-                + " inodes"
+                + (Boolean.TRUE.equals(metadata.embedded()) ? " (in this mount's process)" : "")
                 + replicas(metadata)
             : "does not answer: " + metadata.error());
-    troubles(status, out);
-    line(
-        out,
-        "lent here",
-        used(capacity.ownUsedBytes(), capacity.ownBytes())
-            + " in "
-            + node.memoryDirectory()
-            + ("never".equals(fabric.hugePages())
-                ? ""
-                : " (huge pages: " + fabric.hugePages() + ")"));
-    if (capacity.clusterBytes() != null && capacity.clusterUsedBytes() != null) {
-      line(out, "cluster", used(capacity.clusterUsedBytes(), capacity.clusterBytes()));
+    line(out, "requests", "from the kernel by " + node.transport());
+    line(out, "files here", "served " + node.filesAtHome());
+    pageCache(status.pageCache(), out);
+  }
+
+  private static void memory(NodeStatus status, PrintWriter out) {
+    NodeStatus.Capacity capacity = status.capacity();
+    line(out, "lent here", used(capacity.ownUsedBytes(), capacity.ownBytes()));
+    line(out, "kept in", status.node().memoryDirectory());
+    if (!"never".equals(status.fabric().hugePages())) {
+      line(out, "huge pages", status.fabric().hugePages());
     }
     copies(status.copies(), out);
-    FabricText.print(fabric, status.regions(), out);
-    line(out, "data calls", calls(status.homeCalls()));
-    List<HostMessages.Host> nodes = status.nodes();
-    if (!nodes.isEmpty()) {
-      out.println();
-      nodes(nodes, out);
-    }
+    FabricText.print(status.fabric(), status.regions(), out);
   }
 
   private static void pageCache(NodeStatus.@Nullable PageCache cache, PrintWriter out) {
@@ -94,18 +118,14 @@ final class StatusText {
       return;
     }
     if (copies.held() > 0) {
-      line(out, "copies", copies.held() + " of other hosts' files");
+      line(out, "copies", Counts.format(copies.held()) + " of other hosts' files");
     }
     long files = copies.incompleteFiles();
     if (files > 0) {
       line(
           out,
           "to copy",
-          Sizes.format(copies.missingBytes())
-              + " for "
-              + files
-              + (files == 1 ? " file" : " files")
-              + " of this host");
+          Sizes.format(copies.missingBytes()) + " for " + Counts.files(files) + " of this host");
     }
   }
 
@@ -124,43 +144,56 @@ final class StatusText {
         + " replicas answer";
   }
 
-  private static void troubles(NodeStatus status, PrintWriter out) {
-    if (status.hurtFiles() == null && status.trouble().isEmpty()) { // a node of version 0.2
-      Stream.of(status.metadata().trouble(), status.node().trouble(), status.fabric().trouble())
-          .filter(text -> text != null && !text.isEmpty())
-          .forEach(text -> line(out, "TROUBLE", text));
+  private static List<NodeStatus.Trouble> troubles(NodeStatus status) {
+    if (status.hurtFiles() != null || !status.trouble().isEmpty()) {
+      return status.trouble();
     }
-    for (NodeStatus.Trouble trouble : status.trouble()) {
-      line(out, "TROUBLE", TopTable.problem(trouble));
-      line(out, "", "-> " + TopTable.cure(trouble));
-    }
+    // A node of version 0.2 knows neither cures nor which files a host takes with it.
+    Stream<NodeStatus.Trouble> own =
+        Stream.of(
+                status.metadata().error(),
+                status.metadata().trouble(),
+                status.node().trouble(),
+                status.fabric().trouble())
+            .filter(text -> text != null && !text.isEmpty())
+            .map(
+                text ->
+                    new NodeStatus.Trouble(
+                        "", text, "see regionfs.log in " + status.node().stateDirectory()));
+    Stream<NodeStatus.Trouble> down =
+        status.nodes().stream()
+            .filter(host -> !host.alive() && !host.program())
+            .map(
+                host ->
+                    new NodeStatus.Trouble(
+                        host.name(), "is down", "'regionfs find --away' lists its files"));
+    return Stream.concat(own, down).toList();
   }
 
-  static void nodes(List<HostMessages.Host> nodes, PrintWriter out) {
-    String address = addressColumn(nodes.stream().map(HostMessages.Host::rpcAddress));
-    String form = "%-4s %-16s %-6s %10s %10s %8s  %-9s " + address + " %s%n";
-    out.printf(
-        form, "node", "name", "state", "lends", "used", "regions", "version", "calls at", "fabric");
-    for (HostMessages.Host node : nodes) {
-      boolean down = !node.alive(); // it reports no numbers
-      out.printf(
-          form,
-          node.id(),
-          node.name(),
+  static Table hosts(List<HostMessages.Host> hosts) {
+    Table table =
+        new Table(
+            text("host"),
+            text("state"),
+            number("lends"),
+            number("used"),
+            text("version").optional(4),
+            text("address").optional(3),
+            text("fabric").optional(2),
+            number("id").optional(1));
+    for (HostMessages.Host host : hosts) {
+      boolean down = !host.alive(); // it reports no numbers
+      table.row(
+          host.name(),
           down ? "down" : "up",
-          down ? "-" : lends(node),
-          down ? "-" : Sizes.format(node.usedBytes()),
-          down ? "-" : node.regions(),
-          version(node.version()),
-          node.rpcAddress(),
-          node.fabric());
+          down ? "-" : lends(host),
+          down ? "-" : Sizes.format(host.usedBytes()),
+          version(host.version()),
+          host.rpcAddress(),
+          host.fabric().replaceFirst(" \\(.*", ""), // without the reason for the choice
+          host.id());
     }
-  }
-
-  /** The format of a column that holds the longest of these addresses. */
-  static String addressColumn(Stream<?> addresses) {
-    int longest = addresses.mapToInt(one -> String.valueOf(one).length()).max().orElse(0);
-    return "%-" + Math.max("255.255.255.255:65535".length(), longest) + "s";
+    return table;
   }
 
   private static String lends(HostMessages.Host node) {
@@ -187,11 +220,14 @@ final class StatusText {
   }
 
   private static String used(long used, long total) {
-    return Sizes.format(used) + " used of " + Sizes.format(total);
+    return Sizes.format(used) + " of " + Sizes.format(total) + " used";
   }
 
   /** Prints a line. Without a label, it continues the line before. */
   static void line(PrintWriter out, String label, String text) {
-    out.printf("%-11s %s%n", label.isEmpty() ? "" : label + ":", text);
+    String prefix = label.isEmpty() ? "" : label + ":";
+    Screen.ofOutput()
+        .wrap(prefix + " ".repeat(Math.max(1, LABEL_COLUMNS - prefix.length())), text)
+        .forEach(out::println);
   }
 }

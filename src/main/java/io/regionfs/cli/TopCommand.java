@@ -140,8 +140,13 @@ final class TopCommand implements Callable<Integer> {
       if (json) {
         out.println(Json.write(report));
       } else {
-        TopTable.of(Json.convert(report, ActivityReply.class), TopTable.Order.REQUESTS, false, 0)
-            .forEach(line -> out.println(line.text().stripTrailing()));
+        TopTable.of(
+                Json.convert(report, ActivityReply.class),
+                TopTable.Order.REQUESTS,
+                false,
+                0,
+                Screen.ofOutput())
+            .forEach(line -> out.println(line.text()));
       }
       left--;
       if (left == 0 || out.checkError()) { // checkError() flushes; it is true if nobody reads on

@@ -45,15 +45,16 @@ final class TopScreen implements AutoCloseable {
           "R           reverse the order",
           "up, down    scroll",
           "",
-          "MEM, %MEM   memory of the host that files use, and its part of what the host lends",
-          "READ/s …    requests of programs on the host, wherever the files are",
-          "B/s         what these requests read or write",
-          "TIME        the mean time that a request takes",
-          "OTHR/s      requests for names, attributes and locks, and to open and close files",
-          "KFILE       open files that the host's kernel reads and writes itself; Linux does not",
-          "            tell how much, so these reads and writes are not counted",
-          "Page cache  opens of other hosts' files that found their pages (hits) or none (misses),",
-          "            and files whose pages were recalled; cached reads are not counted");
+          "MEM, %MEM   memory in use, and its share of what the host lends",
+          "READS/s …   requests of the host's programs, wherever the files are",
+          "B/s         bytes that these requests read or write",
+          "TIME        the mean latency of a request",
+          "OTHER/s     lookups, opens, closes, locks and changes of names and attributes",
+          "PASSTHRU    files that are open by passthrough; Linux does not count their I/O",
+          "Page cache  opens of other hosts' files with cached pages (hits) or without",
+          "            (misses), and files whose pages were recalled",
+          "",
+          "A narrow terminal leaves out columns.");
 
   private final Terminal terminal;
   private final Display display;
@@ -226,9 +227,10 @@ final class TopScreen implements AutoCloseable {
     if (help) {
       HELP.forEach(line -> add(lines, line, AttributedStyle.DEFAULT));
     } else if (report == null) {
-      add(lines, "Asking the node …", AttributedStyle.DEFAULT);
+      add(lines, "Asking the hosts …", AttributedStyle.DEFAULT);
     } else {
-      for (TopTable.Line line : TopTable.of(report, order, reverse, skip)) {
+      for (TopTable.Line line :
+          TopTable.of(report, order, reverse, skip, new Screen(columns(), true))) {
         add(
             lines,
             line.text(),
@@ -246,13 +248,17 @@ final class TopScreen implements AutoCloseable {
     display.update(lines.subList(0, rows), -1);
   }
 
+  private int columns() {
+    return Math.max(1, display.getColumns());
+  }
+
+  /** What is too long for a line goes on in the next. */
   private void add(List<AttributedString> lines, String text, AttributedStyle style) {
-    int columns = Math.max(1, display.getColumns());
-    lines.add(
+    lines.addAll(
         new AttributedStringBuilder()
             .styled(style, text)
             .toAttributedString()
-            .columnSubSequence(0, columns));
+            .columnSplitLength(columns()));
   }
 
   /** Restores the terminal. */

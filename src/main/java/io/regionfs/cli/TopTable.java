@@ -1,8 +1,12 @@
 package io.regionfs.cli;
 
+import static io.regionfs.cli.Table.number;
+import static io.regionfs.cli.Table.text;
+
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.ActivityReply.Host;
 import io.regionfs.admin.NodeStatus;
+import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.TerminalText;
 import java.time.Instant;
@@ -13,14 +17,16 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
+import java.util.function.IntFunction;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Formats the answer to {@code activity} as the lines of {@code regionfs top}. */
 final class TopTable {
   private static final DateTimeFormatter CLOCK = DateTimeFormatter.ofPattern("HH:mm:ss");
-  private static final String HOSTS = "%-10.10s %5s %4s %6s %5s %5s %6s %5s %5s %6s %5s %5s";
-  private static final String FILES = "%-10.10s %6s %5s %6s %5s  %s";
+
+  private static final int FIGURE_COLUMNS = 5;
 
   /** What hosts are sorted by. */
   enum Order {
@@ -53,20 +59,25 @@ final class TopTable {
 
   private final List<Line> lines = new ArrayList<>();
 
-  private TopTable() {}
+  private final Screen screen;
+
+  private TopTable(Screen screen) {
+    this.screen = screen;
+  }
 
   /**
    * @param skip how many hosts and files are left out at the beginning
    */
-  static List<Line> of(ActivityReply report, Order order, boolean reverse, int skip) {
-    TopTable table = new TopTable();
+  static List<Line> of(
+      ActivityReply report, Order order, boolean reverse, int skip, Screen screen) {
+    TopTable table = new TopTable(screen);
     List<Host> hosts = new ArrayList<>(report.hosts());
     table.summary(report, hosts);
     hosts.sort(comparator(order, reverse));
-    table.hosts(hosts.subList(Math.min(skip, hosts.size()), hosts.size()));
+    table.hosts(hosts, skip);
     List<ActivityReply.FileUse> files = report.files();
     if (!files.isEmpty()) {
-      table.files(files.subList(Math.min(skip, files.size()), files.size()));
+      table.files(files, skip);
     }
     return table.lines;
   }
@@ -98,19 +109,16 @@ final class TopTable {
         "regionfs top - "
             + CLOCK.format(time)
             + ", "
-            + (hosts.size() - down)
-            + (hosts.size() - down == 1 ? " host" : " hosts")
-            + (down > 0 ? ", " + down + " down" : "")
-            + "; metadata at "
-            + (metadata.reachable()
-                ? metadata.leader() + ", " + metadata.inodes() + " inodes"
-                : "?"));
+            + StatusText.hostsUp(hosts.size() - down, hosts.size())
+            + (metadata.reachable() ? ", " + Counts.files(metadata.files()) : "")
+            + ", "
+            + Sizes.format(sum(hosts, Host::usedBytes))
+            + " of "
+            + Sizes.format(sum(hosts, Host::lentBytes))
+            + " used");
     plain(
         String.format(
-            Locale.ROOT,
-            "Memory %s used of %s; reads %s/s, %s/s; writes %s/s, %s/s; others %s/s",
-            Sizes.format(sum(hosts, Host::usedBytes)),
-            Sizes.format(sum(hosts, Host::lentBytes)),
+            "Per second: %s reads (%s), %s writes (%s), %s other requests",
             count(hosts.stream().mapToDouble(host -> host.reads().rate()).sum()),
             Sizes.format(sum(hosts, Host::readBytes)),
             count(hosts.stream().mapToDouble(host -> host.writes().rate()).sum()),
@@ -125,7 +133,8 @@ final class TopTable {
               sum(hosts, Host::pageCacheRecalls)));
     }
     for (NodeStatus.Trouble trouble : report.trouble()) {
-      lines.add(new Line("TROUBLE " + problem(trouble) + " -> " + cure(trouble), Style.TROUBLE));
+      sentence("TROUBLE ", problem(trouble), Style.TROUBLE);
+      sentence("     -> ", cure(trouble), Style.TROUBLE);
     }
     plain("");
   }
@@ -139,58 +148,85 @@ final class TopTable {
     return printable(trouble.cure());
   }
 
-  private void hosts(List<Host> hosts) {
-    title(
-        String.format(
-            HOSTS, "HOST", "MEM", "%MEM", "READ/s", "B/s", "TIME", "WRIT/s", "B/s", "TIME",
-            "OTHR/s", "TIME", "KFILE"));
+  private void hosts(List<Host> hosts, int skip) {
+    Table table =
+        new Table(
+            1,
+            text("HOST"),
+            figure("MEM"),
+            number("%MEM"),
+            figure("READS/s"),
+            figure("B/s"),
+            figure("TIME").optional(5),
+            figure("WRITES/s"),
+            figure("B/s"),
+            figure("TIME").optional(4),
+            figure("OTHER/s").optional(3),
+            figure("TIME").optional(2),
+            number("PASSTHRU").optional(1));
     for (Host host : hosts) {
-      String name = printable(host.name());
       if (!host.isUp()) {
-        lines.add(new Line(String.format("%-10.10s %s", name, host.state()), Style.TROUBLE));
+        table.row(host.name(), host.state());
         continue;
       }
-      plain(
-          String.format(
-              HOSTS,
-              name,
-              bytes(host.usedBytes()),
-              Math.round(100.0 * host.usedBytes() / Math.max(1, host.lentBytes())),
-              count(host.reads().rate()),
-              bytes(host.readBytes()),
-              time(host.reads().meanMicros()),
-              count(host.writes().rate()),
-              bytes(host.writtenBytes()),
-              time(host.writes().meanMicros()),
-              count(host.others().rate()),
-              time(host.others().meanMicros()),
-              count((double) host.passthroughFiles())));
+      table.row(
+          host.name(),
+          bytes(host.usedBytes()),
+          Math.round(100.0 * host.usedBytes() / Math.max(1, host.lentBytes())),
+          count(host.reads().rate()),
+          bytes(host.readBytes()),
+          time(host.reads().meanMicros()),
+          count(host.writes().rate()),
+          bytes(host.writtenBytes()),
+          time(host.writes().meanMicros()),
+          count(host.others().rate()),
+          time(host.others().meanMicros()),
+          count((double) host.passthroughFiles()));
     }
+    add(table, skip, row -> hosts.get(row).isUp() ? Style.PLAIN : Style.TROUBLE);
   }
 
-  private void files(List<ActivityReply.FileUse> files) {
-    plain("");
-    title(String.format(FILES, "HOST", "READ/s", "B/s", "WRIT/s", "B/s", "BUSIEST FILES"));
+  private void files(List<ActivityReply.FileUse> files, int skip) {
+    Table table =
+        new Table(
+            1,
+            text("HOST"),
+            figure("READS/s"),
+            figure("B/s"),
+            figure("WRITES/s"),
+            figure("B/s"),
+            text("BUSIEST FILES"));
     for (ActivityReply.FileUse file : files) {
-      String path = file.path();
-      plain(
-          String.format(
-              FILES,
-              printable(file.host()),
-              count(file.reads()),
-              bytes(file.readBytes()),
-              count(file.writes()),
-              bytes(file.writtenBytes()),
-              path == null ? "inode " + file.inode() : printable(path)));
+      table.row(
+          file.host(),
+          count(file.reads()),
+          bytes(file.readBytes()),
+          count(file.writes()),
+          bytes(file.writtenBytes()),
+          Objects.requireNonNullElse(file.path(), "inode " + file.inode()));
+    }
+    plain("");
+    add(table, skip, row -> Style.PLAIN);
+  }
+
+  private static Table.Column figure(String title) {
+    return number(title).atLeast(FIGURE_COLUMNS);
+  }
+
+  private void add(Table table, int skip, IntFunction<Style> style) {
+    List<String> texts = table.lines(screen);
+    lines.add(new Line(texts.get(0), Style.TITLE));
+    for (int row = skip; row < texts.size() - 1; row++) {
+      lines.add(new Line(texts.get(row + 1), style.apply(row)));
     }
   }
 
   private void plain(String text) {
-    lines.add(new Line(text, Style.PLAIN));
+    sentence("", text, Style.PLAIN);
   }
 
-  private void title(String text) {
-    lines.add(new Line(text, Style.TITLE));
+  private void sentence(String prefix, String text, Style style) {
+    screen.wrap(prefix, text).forEach(line -> lines.add(new Line(line, style)));
   }
 
   /** Without characters that a terminal would obey, which names may contain. */

@@ -68,7 +68,7 @@ record TransportFigures(Map<Transport, Rates> rates) {
     Rates polling = rates.get(Transport.SPIN);
     boolean pollingIsFaster = best != Transport.SPIN && polling != null && polling.mean() > highest;
     String reason = pollingIsFaster ? "the fastest here that does not poll" : "the fastest here";
-    return new TransportChoice(best, reason + ", k/s of 1/" + CALLERS + ": " + this);
+    return new TransportChoice(best, reason);
   }
 
   /** A line for each transport, which {@link #parse} reads. */
@@ -102,10 +102,11 @@ record TransportFigures(Map<Transport, Rates> rates) {
             entry ->
                 String.format(
                     Locale.ROOT,
-                    "%s %.0f/%.0f",
+                    "%s: %,d requests/s from one caller, %,d from %d",
                     entry.getKey().text(),
-                    entry.getValue().one / 1e3,
-                    entry.getValue().several / 1e3))
-        .collect(Collectors.joining(", "));
+                    entry.getValue().one,
+                    entry.getValue().several,
+                    CALLERS))
+        .collect(Collectors.joining("; "));
   }
 }

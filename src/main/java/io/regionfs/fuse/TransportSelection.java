@@ -73,7 +73,7 @@ final class TransportSelection {
           ? choice
           : new TransportChoice(choice.transport(), choice.reason() + "; " + obstacle);
     } catch (IOException e) {
-      LOG.warn("Transports could not be measured: threads it is", e);
+      LOG.warn("The transports could not be measured, so the mount uses threads", e);
       return new TransportChoice(Transport.THREADS, "others could not be measured: " + e);
     }
   }
@@ -108,6 +108,7 @@ final class TransportSelection {
       throws IOException {
     TransportFigures figures =
         keptFigures(cache, key).with(new TransportBenchmark(fileSystem).measure(candidates));
+    LOG.info("Measured the transports. {}", figures);
     TransportChoice best = figures.choice();
     List<String> lines = new ArrayList<>(List.of(key, best.transport().text(), best.reason()));
     lines.addAll(figures.lines());
@@ -130,11 +131,16 @@ final class TransportSelection {
     try {
       return lines.isEmpty()
           ? null
-          : new TransportChoice(Transport.parse(lines.get(1)), lines.get(2));
+          : new TransportChoice(Transport.parse(lines.get(1)), withoutFigures(lines.get(2)));
     } catch (IllegalArgumentException e) {
       LOG.debug("{} names no transport: it is measured again", cache, e);
       return null;
     }
+  }
+
+  /** Older releases kept figures in the reason. */
+  private static String withoutFigures(String reason) {
+    return reason.replaceFirst(", k/s of .*", "");
   }
 
   /** The figures in the file. Older releases kept only the choice. */

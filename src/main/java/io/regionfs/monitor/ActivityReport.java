@@ -144,6 +144,8 @@ public final class ActivityReport implements AutoCloseable {
         activity.getUsedBytes(),
         activity.getPinnedBytes(),
         activity.getFiles(),
+        activity.getBackupFiles(),
+        activity.getBackupBytes(),
         activity.getPassthroughFiles(),
         activity.getPageCacheHits(),
         activity.getPageCacheMisses(),

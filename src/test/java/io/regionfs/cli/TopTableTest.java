@@ -28,7 +28,9 @@ class TopTableTest {
           ActivityReply.class);
 
   private static List<String> texts(TopTable.Order order, boolean reverse, int skip) {
-    return TopTable.of(REPORT, order, reverse, skip).stream().map(TopTable.Line::text).toList();
+    return TopTable.of(REPORT, order, reverse, skip, Screen.PIPE).stream()
+        .map(TopTable.Line::text)
+        .toList();
   }
 
   private static List<String> hosts(TopTable.Order order, boolean reverse) {
@@ -58,7 +60,7 @@ class TopTableTest {
                     .containsSubsequence("1.0M", "25", "10", "40.0K", "70us", "0.5", "1.5ms", "9us")
                     .hasSizeLessThanOrEqualTo(80))
         .anySatisfy(line -> assertThat(line).startsWith("b ").contains("200k"))
-        .anySatisfy(line -> assertThat(line).isEqualTo("TROUBLE c is down -> mount there"));
+        .containsSequence("TROUBLE c is down", "     -> mount there");
   }
 
   @Test
@@ -74,5 +76,26 @@ class TopTableTest {
     for (String wrong : List.of("", "x", "0", "-1", "NaN", "1e9")) {
       assertThatThrownBy(() -> TopCommand.seconds(wrong)).hasMessageContaining("seconds");
     }
+  }
+
+  @Test
+  void longNamesAndCuresAreWholeIn80Columns() {
+    String name = "gpu-node-01.rack-7.example.org";
+    String cure =
+        "mount there again, with the same --state-dir; ".repeat(4)
+            + "then see 'regionfs find --away'";
+    String json =
+        Json.write(REPORT)
+            .replace("\"a\"", '"' + name + '"')
+            .replace("mount there", cure)
+            .replaceAll("/x[^\"]*", "/x");
+    ActivityReply report = Json.convert(Json.parseObject(json), ActivityReply.class);
+    List<String> lines =
+        TopTable.of(report, TopTable.Order.NAME, false, 0, new Screen(80, true)).stream()
+            .map(TopTable.Line::text)
+            .toList();
+    assertThat(lines).allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));
+    assertThat(lines).filteredOn(line -> line.startsWith(name + " ")).hasSize(3);
+    assertThat(String.join(" ", lines).replaceAll(" +", " ")).contains(cure, "11 files");
   }
 }

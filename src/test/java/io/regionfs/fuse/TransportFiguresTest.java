@@ -37,10 +37,7 @@ class TransportFiguresTest {
   @Test
   void pollingMustBeClearlyFaster() {
     assertThat(both(40_000, 42_000).choice())
-        .isEqualTo(
-            new TransportChoice(
-                Transport.THREADS,
-                "the fastest here that does not poll, k/s of 1/4: threads 40/40, spin 42/42"));
+        .isEqualTo(new TransportChoice(Transport.THREADS, "the fastest here that does not poll"));
     assertThat(both(40_000, 46_000).choice().transport()).isEqualTo(Transport.SPIN);
   }
 
@@ -49,8 +46,9 @@ class TransportFiguresTest {
     TransportFigures figures =
         figures(Transport.THREADS, 36_000, 48_000).with(figures(Transport.URING, 20_000, 190_000));
     assertThat(figures.choice().transport()).isEqualTo(Transport.URING);
-    assertThat(figures.choice().reason())
-        .isEqualTo("the fastest here, k/s of 1/4: threads 36/48, uring 20/190");
+    assertThat(figures.choice().reason()).isEqualTo("the fastest here");
+    assertThat(figures.toString())
+        .startsWith("threads: 36,000 requests/s from one caller, 48,000 from 4; uring: ");
   }
 
   @Test

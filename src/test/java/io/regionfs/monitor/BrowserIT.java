@@ -74,8 +74,13 @@ class BrowserIT {
       assertThat(html)
           .contains("<title>RegionFS</title>", "1 of 2 hosts up", "✕ down", "is &lt;b&gt;down&lt;")
           .contains("<bdi>/a \"b\" 'c'\\n&lt;img src=x onerror=document.title='broken'&gt;</bdi>")
-          .contains("<canvas")
-          .doesNotContain("<img", "does not answer: what you see");
+          .contains("<canvas", "1 problem:", "6 files", "3 copies", "class=\"copies named\"")
+          .contains(
+              "<code>--state-dir</code>",
+              "<code>regionfs find --away</code>",
+              "<code>regionfs host forget 'a b'</code>")
+          .contains("Reads/s", "Read throughput")
+          .doesNotContain("Read/s", "<img", "does not answer: what you see");
     }
   }
 }

@@ -9,6 +9,9 @@ import java.util.Map;
 final class CannedData implements WebPage.Source {
   static final String FILE = "/a \"b\" 'c'\n<img src=x onerror=document.title='broken'>";
 
+  private static final String CURE =
+      "mount with --state-dir, see 'regionfs find --away', or run: regionfs host forget 'a b'";
+
   private static Map<String, Object> requests(double rate) {
     return Map.of("rate", rate, "meanMicros", 120, "mostMicros", 512);
   }
@@ -22,6 +25,8 @@ final class CannedData implements WebPage.Source {
             Map.entry("lentBytes", 1 << 30),
             Map.entry("usedBytes", 1 << 29),
             Map.entry("files", 2),
+            Map.entry("copies", 3),
+            Map.entry("copyBytes", 1 << 27),
             Map.entry("passthroughFiles", 1),
             Map.entry("reads", requests(1234)),
             Map.entry("writes", requests(0)),
@@ -65,8 +70,7 @@ final class CannedData implements WebPage.Source {
                     3,
                     "replicas",
                     List.of(replica)),
-            "trouble",
-                List.of(Map.of("host", "host-2", "text", "is <b>down</b>", "cure", "mount"))));
+            "trouble", List.of(Map.of("host", "host-2", "text", "is <b>down</b>", "cure", CURE))));
   }
 
   @Override

@@ -20,9 +20,11 @@ import io.regionfs.replication.Replicator;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
+import io.regionfs.store.BackupReplicas;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentStatus;
 import io.regionfs.threads.DaemonThreads;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executors;
@@ -54,8 +56,8 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   /** Only the thread uses these two. */
   private int second;
 
-  private List<FileMemory> largest = List.of();
-  private long largestAt = System.nanoTime() - TimeUnit.SECONDS.toNanos(2 * PERIOD_SECONDS);
+  private Activity contents = Activity.getDefaultInstance();
+  private long contentsAt = System.nanoTime() - TimeUnit.SECONDS.toNanos(2 * PERIOD_SECONDS);
 
   /**
    * The caller closes the parameters, after this object.
@@ -123,7 +125,11 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   private Activity answer(ActivityQuery query) {
     LentStatus memory = lent.status();
     int files = Math.min(MOST_FILES, query.getMostFiles());
-    return Activity.newBuilder()
+    Activity.Builder answer = Activity.newBuilder();
+    if (files > 0) {
+      answer.mergeFrom(contents(files));
+    }
+    return answer
         .setNow(log.latest(query.getSeconds()))
         .setLentBytes(memory.budgetBytes())
         .setUsedBytes(memory.allocatedBytes())
@@ -137,7 +143,6 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         .addAllLost(replicator.inventory().lost())
         .setUncopiedFiles(replicator.uncopiedRegionCount())
         .addAllBusiest(busiest(files))
-        .addAllLargest(files == 0 ? List.of() : largest(files))
         .addAllHistory(log.history(query.getHistorySeconds(), System.nanoTime()))
         .build();
   }
@@ -163,13 +168,21 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     return path == null ? ByteString.EMPTY : ByteString.copyFrom(path);
   }
 
-  /** Looks through all files at most every few seconds. */
-  private List<FileMemory> largest(int most) {
-    if (System.nanoTime() - largestAt > TimeUnit.SECONDS.toNanos(PERIOD_SECONDS)) {
-      largest = lent.largest(MOST_FILES).stream().map(this::memory).toList();
-      largestAt = System.nanoTime();
+  /** The largest files and the backups. Looks through all of them at most every few seconds. */
+  private Activity contents(int most) {
+    if (System.nanoTime() - contentsAt > TimeUnit.SECONDS.toNanos(PERIOD_SECONDS)) {
+      Collection<BackupReplicas.Held> backups = lent.heldCopies().all().values();
+      contents =
+          Activity.newBuilder()
+              .addAllLargest(lent.largest(MOST_FILES).stream().map(this::memory).toList())
+              .setBackupFiles(backups.size())
+              .setBackupBytes(
+                  backups.stream().mapToLong(held -> held.region().slot().allocatedBytes()).sum())
+              .build();
+      contentsAt = System.nanoTime();
     }
-    return largest.subList(0, Math.min(most, largest.size()));
+    List<FileMemory> largest = contents.getLargestList().stream().limit(most).toList();
+    return contents.toBuilder().clearLargest().addAllLargest(largest).build();
   }
 
   private FileMemory memory(Map.Entry<InodeId, Long> file) {

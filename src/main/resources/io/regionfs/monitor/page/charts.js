@@ -3,6 +3,9 @@
 
 /** How numbers are written. Bytes have units of 1024, as everywhere in RegionFS. */
 const Format = {
+  of(count, one, several = `${one}s`) {
+    return `${count.toLocaleString('en')} ${count === 1 ? one : several}`;
+  },
   count(value) {
     if (value >= 1e6) return `${+(value / 1e6).toPrecision(3)}M`;
     if (value >= 1e4) return `${+(value / 1e3).toPrecision(3)}k`;
@@ -19,22 +22,24 @@ const Format = {
   },
 };
 
-/** Draws the last hour: a chart for each value, a line for each host, with its name at the end. */
+/** Draws the last hour: a chart for each value, a line for each host. */
 const Charts = (() => {
   const STEP_SECONDS = 10;
-  const SHORTEST_SECONDS = 300;
+  const TICK_SECONDS = [10, 30, 60, 120, 300, 600, 900, 1800];
   const COLORS = 6;
-  const LABEL_PIXELS = 13;
+  const HALF_LABEL_PIXELS = 26;
+  const MOST_READINGS = 5;
   const POWERS_OF_TWO = Array.from({length: 50}, (_, i) => 2 ** i);
+  const perSecond = (bytes) => `${Format.bytes(bytes)}/s`;
   const KINDS = [
     {key: 'reads', title: 'Reads per second', text: Format.count},
-    {key: 'readBytes', title: 'Bytes read per second', text: Format.bytes, steps: POWERS_OF_TWO},
-    {key: 'readMicros', title: 'Mean time of a read', text: Format.time, needs: 'reads'},
+    {key: 'readBytes', title: 'Read throughput', text: perSecond, steps: POWERS_OF_TWO},
+    {key: 'readMicros', title: 'Read latency (mean)', text: Format.time, needs: 'reads'},
     {key: 'writes', title: 'Writes per second', text: Format.count},
-    {key: 'writtenBytes', title: 'Bytes written per second', text: Format.bytes, steps: POWERS_OF_TWO},
-    {key: 'writeMicros', title: 'Mean time of a write', text: Format.time, needs: 'writes'},
+    {key: 'writtenBytes', title: 'Write throughput', text: perSecond, steps: POWERS_OF_TWO},
+    {key: 'writeMicros', title: 'Write latency (mean)', text: Format.time, needs: 'writes'},
     {key: 'others', title: 'Other requests per second', text: Format.count},
-    {key: 'usedBytes', title: 'Memory that files use', text: Format.bytes, steps: POWERS_OF_TWO},
+    {key: 'usedBytes', title: 'Memory in use', text: Format.bytes, steps: POWERS_OF_TWO},
   ];
 
   let charts = [];
@@ -44,13 +49,23 @@ const Charts = (() => {
     return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
   }
 
-  const colorOf = (index) => color(`series-${Math.min(index + 1, COLORS)}`);
+  /** The hosts in the order in which they are drawn. If there are too few colours, the busiest hosts get them. */
+  function linesOf(history) {
+    const byName = (a, b) => a.localeCompare(b, undefined, {numeric: true});
+    const requests = (host) => ['reads', 'writes', 'others'].flatMap((key) => history[host][key]).reduce((a, b) => a + b, 0);
+    const hosts = Object.keys(history).map((host) => [host, requests(host)]).sort((a, b) => b[1] - a[1]).map(([host]) => host);
+    const named = hosts.splice(0, hosts.length > COLORS ? COLORS - 1 : COLORS).sort(byName);
+    return [
+      ...hosts.sort(byName).map((host) => ({host, color: color('other-hosts'), named: false})),
+      ...named.map((host, i) => ({host, color: color(`series-${i + 1}`), named: true})),
+    ];
+  }
 
   /** Brings the samples of all hosts into the same steps of time. */
   function align(history, hosts) {
     const times = hosts.flatMap((host) => [history[host].time[0], history[host].time.at(-1)]);
     const end = Math.max(...times);
-    const start = Math.min(end - SHORTEST_SECONDS, ...times);
+    const start = Math.min(end - STEP_SECONDS, ...times);
     const steps = Math.round((end - start) / STEP_SECONDS) + 1;
     const x = Array.from({length: steps}, (_, i) => start + i * STEP_SECONDS);
     return KINDS.map((kind) => [x, ...hosts.map((host) => column(history[host], kind, start, steps))]);
@@ -66,75 +81,65 @@ const Charts = (() => {
     return values.map((value, i) => (value === null && values[i + 1] != null && i > 0 ? values[i - 1] : value));
   }
 
-  function drawNames(u, hosts) {
-    const ratio = devicePixelRatio;
-    const names = [];
-    hosts.forEach((host, i) => {
-      const values = u.data[i + 1];
-      let last = values.length - 1;
-      while (last >= 0 && values[last] === null) last--;
-      if (last >= 0) {
-        const x = u.valToPos(u.data[0][last], 'x', true) + 5 * ratio;
-        names.push({host, color: colorOf(i), x, y: u.valToPos(values[last], 'y', true)});
-      }
+  function showLegend(legend, lines) {
+    const others = lines.filter((line) => !line.named);
+    const entries = lines.filter((line) => line.named);
+    if (others.length > 0) entries.push({host: `${others.length} less busy hosts`, color: others[0].color});
+    legend.replaceChildren();
+    entries.forEach((line) => {
+      const entry = legend.appendChild(document.createElement('li'));
+      entry.textContent = line.host;
+      entry.style.setProperty('--color', line.color);
     });
-    names.sort((a, b) => a.y - b.y);
-    const bottom = u.bbox.top + u.bbox.height;
-    names.forEach((name, i) => {
-      const above = i > 0 ? names[i - 1].y + LABEL_PIXELS * ratio : 0;
-      name.y = Math.max(name.y, above);
-    });
-    for (let i = names.length - 1, limit = bottom; i >= 0; i--, limit -= LABEL_PIXELS * ratio) {
-      names[i].y = Math.min(names[i].y, limit);
-    }
-    u.ctx.save();
-    u.ctx.font = `${11 * ratio}px system-ui, sans-serif`;
-    u.ctx.textBaseline = 'middle';
-    u.ctx.textAlign = 'left';
-    u.ctx.lineWidth = 3 * ratio;
-    u.ctx.strokeStyle = color('card');
-    names.forEach((name) => {
-      const text = name.host.length > 12 ? `${name.host.slice(0, 11)}…` : name.host;
-      u.ctx.strokeText(text, name.x, name.y);
-      u.ctx.fillStyle = name.color;
-      u.ctx.fillText(text, name.x, name.y);
-    });
-    u.ctx.restore();
   }
 
-  function options(kind, hosts, box, reading) {
-    const axis = {stroke: color('muted'), grid: {stroke: color('line'), width: 1}, ticks: {show: false}, font: '11px system-ui, sans-serif'};
+  /** Names the highest values under the pointer. */
+  function showReading(u, kind, lines, reading) {
+    const at = u.cursor.idx;
+    reading.replaceChildren();
+    if (at == null || u.cursor.left < 0) return;
+    reading.classList.toggle('right', at < u.data[0].length / 2);
+    const highest = lines
+      .map((line, i) => [line.host, u.data[i + 1][at]])
+      .filter(([, value]) => value != null)
+      .sort((a, b) => b[1] - a[1])
+      .slice(0, MOST_READINGS);
+    [clock(u.data[0][at], true), ...highest.map(([host, value]) => `${host} ${kind.text(value)}`)].forEach((text) => {
+      reading.appendChild(document.createElement('span')).textContent = text;
+    });
+  }
+
+  function options(kind, lines, box, reading) {
+    const axis = {stroke: color('muted'), grid: {stroke: color('line'), width: 1}, ticks: {show: false}, font: '12px system-ui, sans-serif'};
+    const fits = (u, time) => u.valToPos(time, 'x') + HALF_LABEL_PIXELS < u.bbox.width / devicePixelRatio;
+    const times = (u, ticks, index, space, step) => ticks.map((time) => (fits(u, time) ? clock(time, step < 60) : ''));
+    const widest = (u, labels) => {
+      const ruler = document.createElement('canvas').getContext('2d');
+      ruler.font = axis.font;
+      return 8 + Math.max(20, ...(labels ?? []).map((label) => Math.ceil(ruler.measureText(label).width)));
+    };
     return {
       width: box.clientWidth,
       height: box.clientHeight,
-      padding: [8, 74, 0, 0],
+      padding: [10, 2, 0, 0],
       legend: {show: false},
-      cursor: {y: false, drag: {x: false, y: false}, sync: {key: 'hour'}},
-      scales: {y: {range: (u, low, high) => [0, high > 0 ? high * 1.1 : 1]}},
+      cursor: {y: false, points: {show: false}, drag: {x: false, y: false}, sync: {key: 'hour'}},
+      scales: {x: {time: false}, y: {range: (u, low, high) => [0, high > 0 ? high * 1.1 : 1]}},
       axes: [
-        {...axis, size: 26, space: 60, values: (u, times) => times.map((time) => clock(time))},
-        {...axis, size: 62, space: 32, values: (u, values) => values.map(kind.text), ...(kind.steps && {incrs: kind.steps})},
+        {...axis, size: 26, space: 58, incrs: TICK_SECONDS, values: times},
+        {...axis, size: widest, space: 32, values: (u, values) => values.map(kind.text), ...(kind.steps && {incrs: kind.steps})},
       ],
-      series: [{}, ...hosts.map((host, i) => ({label: host, stroke: colorOf(i), width: 1.5, points: {show: false}, spanGaps: Boolean(kind.needs)}))],
-      hooks: {
-        draw: [(u) => drawNames(u, hosts)],
-        setCursor: [(u) => {
-          const at = u.cursor.idx;
-          reading.textContent = at == null || u.cursor.left < 0 ? '' : `${clock(u.data[0][at])}  ${hosts
-            .map((host, i) => [host, u.data[i + 1][at]])
-            .filter(([, value]) => value != null)
-            .map(([host, value]) => `${host} ${kind.text(value)}`)
-            .join(' · ')}`;
-        }],
-      },
+      series: [{}, ...lines.map((line) => ({stroke: line.color, width: line.named ? 1.5 : 1, points: {show: false}, spanGaps: Boolean(kind.needs)}))],
+      hooks: {setCursor: [(u) => showReading(u, kind, lines, reading)]},
     };
   }
 
-  function clock(seconds) {
-    return new Date(seconds * 1000).toLocaleTimeString([], {hour: '2-digit', minute: '2-digit', hour12: false});
+  function clock(time, withSeconds) {
+    const parts = {hour: '2-digit', minute: '2-digit', ...(withSeconds && {second: '2-digit'}), hourCycle: 'h23'};
+    return new Date(time * 1000).toLocaleTimeString([], parts);
   }
 
-  function build(place, data, hosts) {
+  function build(place, data, lines) {
     charts.forEach((chart) => chart.destroy());
     place.replaceChildren();
     charts = KINDS.map((kind, i) => {
@@ -143,24 +148,25 @@ const Charts = (() => {
       card.appendChild(document.createElement('h3')).textContent = kind.title;
       const box = card.appendChild(document.createElement('div'));
       box.className = 'plot';
-      const reading = card.appendChild(document.createElement('p'));
+      const reading = box.appendChild(document.createElement('p'));
       reading.className = 'reading';
-      const chart = new uPlot(options(kind, hosts, box, reading), data[i], box);
+      const chart = new uPlot(options(kind, lines, box, reading), data[i], box);
       new ResizeObserver(() => chart.setSize({width: box.clientWidth, height: box.clientHeight})).observe(box);
       return chart;
     });
   }
 
   /** @param history for each host a list of numbers for each value */
-  function show(place, history) {
-    const hosts = Object.keys(history).sort();
-    if (hosts.length === 0) return;
-    const data = align(history, hosts);
-    const key = JSON.stringify([hosts, color('card')]);
+  function show(place, legend, history) {
+    const lines = linesOf(history);
+    if (lines.length === 0) return;
+    const data = align(history, lines.map((line) => line.host));
+    const key = JSON.stringify(lines);
     if (key === shownHosts) {
       charts.forEach((chart, i) => chart.setData(data[i]));
     } else {
-      build(place, data, hosts);
+      build(place, data, lines);
+      showLegend(legend, lines);
       shownHosts = key;
     }
   }

@@ -3,6 +3,7 @@
 
 const NOW_MILLIS = 2000;
 const HISTORY_MILLIS = 10000;
+const MANY_HOSTS = 12;
 
 const find = (id) => document.getElementById(id);
 
@@ -24,6 +25,22 @@ function visible(name) {
 
 const nameOf = (file) => (file.path === null ? `inode ${file.inode}` : visible(file.path));
 
+/** Adds a list of facts. A line may break between them, but not inside one. */
+function addFacts(parent, facts) {
+  facts.filter(Boolean).forEach((fact, i, all) => {
+    add(parent, 'span', '', i < all.length - 1 ? `${fact},` : fact);
+    parent.append(' ');
+  });
+}
+
+/** Adds a sentence, with commands and options as code. Commands are in quotes, or at the end after "run:". */
+function addSentence(parent, text) {
+  visible(text).split(/('regionfs [^']*'|(?<=run: ).+|(?<![\w-])--[a-z][a-z-]*)/).forEach((part, i) => {
+    if (i % 2 === 0) parent.append(part);
+    else add(parent, 'code', '', part.replace(/^'(.*)'$/, '$1'));
+  });
+}
+
 function showTroubles(troubles) {
   const place = find('troubles');
   const key = JSON.stringify(troubles);
@@ -34,8 +51,8 @@ function showTroubles(troubles) {
     const box = add(place, 'div', 'trouble');
     const what = add(box, 'p');
     if (trouble.host) add(what, 'b', '', `${trouble.host} `);
-    what.append(visible(trouble.text));
-    add(box, 'p', '', `What to do: ${visible(trouble.cure)}`);
+    addSentence(what, trouble.text);
+    addSentence(add(box, 'p'), `What to do: ${trouble.cure}`);
   });
 }
 
@@ -79,7 +96,7 @@ function squarify(sizes, width, height) {
 }
 
 function block(map, [x, y, w, h], className, text, title) {
-  const named = w > 34 && h > 15;
+  const named = h > 15 && w > (className ? 6.5 * text.length + 8 : 34); // only a file's name may be shortened
   const made = add(map, 'div', named ? `${className} named` : className, named ? text : '');
   made.title = title;
   Object.assign(made.style, {left: `${x}px`, top: `${y}px`, width: `${w}px`, height: `${h}px`});
@@ -89,10 +106,11 @@ function showMap(map, host) {
   const width = map.clientWidth;
   const height = map.clientHeight;
   const files = host.largest.filter((file) => file.bytes > 0);
-  const rest = host.usedBytes - files.reduce((sum, file) => sum + file.bytes, 0);
-  const used = Math.min(1, host.usedBytes / host.lentBytes) * width;
+  const rest = host.usedBytes - host.copyBytes - files.reduce((sum, file) => sum + file.bytes, 0);
+  const used = Math.min(1, host.usedBytes / Math.max(1, host.lentBytes)) * width;
   const parts = files.map((file) => ({size: file.bytes, kind: '', text: nameOf(file).replace(/^.*\//, ''), title: nameOf(file)}));
-  if (rest > 0) parts.push({size: rest, kind: 'rest', text: 'smaller files', title: 'smaller files'});
+  if (rest > 0) parts.push({size: rest, kind: 'rest', text: 'other files', title: 'other files'});
+  if (host.copyBytes > 0) parts.push({size: host.copyBytes, kind: 'copies', text: 'copies', title: "copies of other hosts' files"});
   parts.sort((a, b) => b.size - a.size);
   squarify(parts.map((part) => part.size), used, height).forEach((place, i) => {
     const part = parts[i];
@@ -102,8 +120,7 @@ function showMap(map, host) {
   block(map, [used, 0, width - used, height], 'free', `${free} free`, `${free} free`);
 }
 
-function showHost(host) {
-  const card = add(find('hosts'), 'div', 'card');
+function showHost(card, host) {
   const title = add(card, 'div', 'title');
   add(title, 'h3', '', host.name);
   if (host.state !== 'up') {
@@ -111,15 +128,15 @@ function showHost(host) {
     add(card, 'p', 'figures', `was at ${host.address}`);
     return;
   }
-  add(title, 'span', 'figures', `${Format.bytes(host.usedBytes)} of ${Format.bytes(host.lentBytes)}, ${host.files} files`);
+  addFacts(add(title, 'p', 'figures'), [`${Format.bytes(host.usedBytes)} of ${Format.bytes(host.lentBytes)}`]);
   showMap(add(card, 'div', 'map'), host);
-  const figures = (kind, requests, bytes) =>
-    `${Format.count(requests.rate)} ${kind}/s, ${Format.bytes(bytes)}/s${requests.rate > 0 ? `, ${Format.time(requests.meanMicros)} each` : ''}`;
-  add(card, 'p', 'figures', figures('reads', host.reads, host.readBytes));
-  add(card, 'p', 'figures', figures('writes', host.writes, host.writtenBytes));
-  if (host.passthroughFiles > 0) {
-    add(card, 'p', 'figures', `${host.passthroughFiles} open files used by the kernel itself`);
+  const line = (...facts) => addFacts(add(card, 'p', 'figures'), facts);
+  line(`home of ${Format.of(host.files, 'file')}`, host.copies > 0 && `holds ${Format.of(host.copies, 'copy', 'copies')}`);
+  for (const [kind, bytes] of [['reads', host.readBytes], ['writes', host.writtenBytes]]) {
+    const {rate, meanMicros} = host[kind];
+    line(`${Format.count(rate)} ${kind}/s`, `${Format.bytes(bytes)}/s`, rate > 0 && Format.time(meanMicros));
   }
+  if (host.passthroughFiles > 0) line(`${Format.of(host.passthroughFiles, 'file')} open by passthrough`);
 }
 
 function showFiles(files) {
@@ -131,16 +148,16 @@ function showFiles(files) {
     add(row, 'td', '', file.host);
     const cell = (label, text) => (add(row, 'td', '', text).dataset.label = label);
     cell('reads/s', Format.count(file.reads));
-    cell('read/s', Format.bytes(file.readBytes));
+    cell('reading', `${Format.bytes(file.readBytes)}/s`);
     cell('writes/s', Format.count(file.writes));
-    cell('written/s', Format.bytes(file.writtenBytes));
+    cell('writing', `${Format.bytes(file.writtenBytes)}/s`);
   });
   if (files.length === 0) add(add(rows, 'tr'), 'td', 'note', 'No file was read or written in the last seconds.').colSpan = 6;
 }
 
 function showMetadata(service) {
   find('metadata').textContent = service.reachable
-    ? `${Format.count(service.inodes)} inodes, ${service.locks} locks, term ${service.term}`
+    ? `Raft term ${service.term}, ${Format.of(service.locks, 'file lock')}`
     : 'It does not answer.';
   const rows = document.querySelector('#replicas tbody');
   rows.replaceChildren();
@@ -148,7 +165,7 @@ function showMetadata(service) {
     const row = add(rows, 'tr');
     add(row, 'td', '', String(replica.id));
     add(row, 'td', '', replica.address);
-    add(row, 'td', replica.reachable ? '' : 'down', replica.leads ? 'leads' : replica.reachable ? 'follows' : '✕ does not answer');
+    add(row, 'td', replica.reachable ? '' : 'down', replica.leads ? 'leader' : replica.reachable ? 'follower' : '✕ does not answer');
   });
 }
 
@@ -157,11 +174,24 @@ function showNow(report) {
   const up = report.hosts.filter((host) => host.state === 'up');
   const sum = (key) => Format.bytes(up.reduce((total, host) => total + host[key], 0));
   const time = new Date(report.time).toLocaleTimeString([], {hour12: false});
-  find('summary').textContent = `${up.length} of ${report.hosts.length} hosts up, ${sum('usedBytes')} of ${sum('lentBytes')} used, ${time}`;
+  const problems = report.trouble.length;
+  const summary = find('summary');
+  summary.replaceChildren();
+  add(summary, 'b', problems ? 'down' : 'well', problems ? `${Format.of(problems, 'problem')}:` : 'All is well:');
+  summary.append(' ');
+  addFacts(summary, [
+    `${up.length} of ${Format.of(report.hosts.length, 'host')} up`,
+    report.metadata.reachable && Format.of(report.metadata.inodes - 1, 'file'), // without the root, as status counts
+    `${sum('usedBytes')} of ${sum('lentBytes')} used`,
+    time,
+  ]);
   showTroubles(report.trouble);
   if (!getSelection().isCollapsed) return; // somebody is copying a name
   find('hosts').replaceChildren();
-  report.hosts.forEach(showHost);
+  find('hosts').classList.toggle('many', report.hosts.length > MANY_HOSTS);
+  // A map is measured when it is drawn, and a card has its width only when all cards are there.
+  const cards = report.hosts.map(() => add(find('hosts'), 'div', 'card'));
+  report.hosts.forEach((host, i) => showHost(cards[i], host));
   showFiles(report.files);
   showMetadata(report.metadata);
 }
@@ -177,7 +207,7 @@ function follow(address, millis, show) {
         find('stale').hidden = true;
       } catch (failure) {
         find('stale').hidden = false;
-        find('stale').textContent = `The process that serves this page does not answer: what you see is old. (${failure.message})`;
+        find('stale').textContent = `The process that serves this page does not answer: what you see is out of date. (${failure.message})`;
       }
     }
     setTimeout(next, millis);
@@ -186,4 +216,4 @@ function follow(address, millis, show) {
 }
 
 follow('now.json', NOW_MILLIS, showNow);
-follow('history.json', HISTORY_MILLIS, (history) => Charts.show(find('charts'), history));
+follow('history.json', HISTORY_MILLIS, (history) => Charts.show(find('charts'), find('legend'), history));
