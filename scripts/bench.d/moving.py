@@ -37,9 +37,10 @@ class Reader(threading.Thread):
     bytes, stopped = 0, False
 
     def run(self):
-        descriptor = os.open(path, os.O_RDONLY)
+        descriptor = os.open(path, os.O_RDONLY | os.O_DIRECT)  # the page cache would hide the move
+        block = mmap.mmap(-1, BLOCK)
         while not self.stopped:
-            self.bytes += len(os.pread(descriptor, BLOCK, self.bytes % (size - BLOCK)))
+            self.bytes += os.preadv(descriptor, [block], self.bytes % (size - BLOCK))
         os.close(descriptor)
 
     def rate_during(self, work):

@@ -2,7 +2,7 @@
  * What scripts/bench measures files with: a kind of access to one file and a kind of access to another, in turn, in short
  * slices, so that what else the machine does hits both alike.
  *
- *   random_io JOBS SLICES MILLISECONDS BLOCK OPERATION FILE OPERATION FILE
+ *   random_io [--direct] JOBS SLICES MILLISECONDS BLOCK OPERATION FILE OPERATION FILE
  *
  * Operations: read, write    pread and pwrite of a block somewhere
  *             mixed          one of both, by chance
@@ -11,6 +11,7 @@
  *             sequential     pread of block after block
  *             scan           as load, block after block, none of which is in memory
  *
+ * --direct opens the files with O_DIRECT.
  * A file's size is a power of two. JOBS threads each open it. Prints, in JSON, medians: of the ratios of both rates in a
  * pair of slices; of operations per second; and the 50th percentile of an operation's microseconds, of both and as a ratio.
  */
@@ -54,6 +55,8 @@ static size_t block;
 static int jobs, slices, milliseconds;
 static struct job all[MOST_JOBS];
 static double merged[MOST_JOBS * MOST_SAMPLES];
+
+static int open_flags = O_RDWR;
 
 static void fail(const char *what, const char *path) {
   fprintf(stderr, "random_io: %s %s: %s\n", what, path, strerror(errno));
@@ -107,7 +110,7 @@ static void *run(void *argument) {
   const char *path = job->side->path;
   char *mapping = NULL, *buffer = aligned_alloc(PAGE, block);
   struct stat stat;
-  int file = open(path, O_RDWR);
+  int file = open(path, open_flags);
   if (file < 0 || !buffer || fstat(file, &stat)) fail("open", path);
   size_t size = (size_t)stat.st_size, blocks = size / block;
   memset(buffer, 1, block);
@@ -182,6 +185,12 @@ static enum operation parse(const char *name) {
 }
 
 int main(int argc, char **argv) {
+  if (argc > 1 && strcmp(argv[1], "--direct") == 0) {
+    open_flags |= O_DIRECT;
+    argv[1] = argv[0];
+    argv++;
+    argc--;
+  }
   static struct side measured, baseline;
   static double rates[MOST_SLICES], times[MOST_SLICES];
   if (argc != 9) {

@@ -55,6 +55,9 @@ def transfers():
     fabric = median_of(lambda r: loaded(f"fabric_read.{r}")["p50Micros"])
     figures["sequential_read"] = {
         "ratio": read / from_home, "at_least": 0.7, "MB_per_s": read, "iperf3_MB_per_s": from_home}
+    direct = fio("read_direct", "read")
+    figures["sequential_read_direct"] = {
+        "ratio": direct / from_home, "at_least": 0.7, "MB_per_s": direct, "iperf3_MB_per_s": from_home}
     figures["sequential_write"] = {
         "ratio": write / to_home, "at_least": 0.7, "MB_per_s": write, "iperf3_MB_per_s": to_home}
     figures["random_read_4k"] = {

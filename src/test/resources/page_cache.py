@@ -275,12 +275,14 @@ def read_at_random():
     fd = cached(data)
     os.close(os.open(here, os.O_RDWR))  # drops the pages
     until('the lease is back', lambda: is_cached(fd))
-    before = cost()[0]
-    for step in range(2048):
-        at = step * 1237 % 2048 * PAGE
-        assert os.pread(fd, PAGE, at) == data[at:at + PAGE]
-        time.sleep(0.001 if step < 200 else 0)
-    assert cost()[0] - before < 1024
+    for _ in range(2):
+        before = cost()[0]
+        for step in range(2048):
+            at = step * 1237 % 2048 * PAGE
+            assert os.pread(fd, PAGE, at) == data[at:at + PAGE]
+            time.sleep(0.001 if step < 200 else 0)
+        assert cost()[0] - before < 1024
+        os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)  # as if memory were short
 
 
 def killed():

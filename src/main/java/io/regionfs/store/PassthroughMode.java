@@ -409,7 +409,9 @@ final class PassthroughMode {
   long prepare(long offset, long end, boolean fill) {
     long size = sync();
     long last = Math.min(end, size);
-    if (offset < last) {
+    if (offset < last && !fill && hasNoHoles()) {
+      memory.extents().add(Pages.down(offset), Pages.up(last));
+    } else if (offset < last) {
       if (fill) {
         reserve(offset, last, false);
         absorb();
@@ -419,6 +421,16 @@ final class PassthroughMode {
       forgetRemovedPagesAround(offset, last);
     }
     return size;
+  }
+
+  /**
+   * Whether the file holds as much memory as its size needs, and none beyond it. The search for a
+   * hole visits every page, and a reader of a growing file would cause it again and again.
+   */
+  private boolean hasNoHoles() {
+    PassthroughFile.State state = file.state();
+    long end = Pages.up(state.size());
+    return state.bytes() == end && untouched.bytes() == 0 && memory.extents().end() <= end;
   }
 
   /** {@link #forgetRemovedPages} for all that an exposure of a part of this range may contain. */

@@ -214,8 +214,14 @@ final class CachedFile {
     told = readers.isEmpty() ? null : attributes;
   }
 
-  /** Counts a small read of pages. Returns how many there were since the pages became current. */
+  /**
+   * Counts a small read of pages. Returns the count, which begins when the pages become current.
+   */
   synchronized int missed() {
     return ++misses;
+  }
+
+  synchronized void forgetMisses() {
+    misses = 0;
   }
 }

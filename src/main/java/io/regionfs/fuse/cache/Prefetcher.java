@@ -29,7 +29,7 @@ final class Prefetcher {
 
   private final Semaphore running = new Semaphore(2);
 
-  /** Counts a small read. Returns true once, when the whole file has become worth reading. */
+  /** Counts a small read. Returns true when the whole file has just become worth reading. */
   static boolean isDue(CachedFile file) {
     long size = file.size();
     return file.missed() == Math.max(LEAST_MISSES, size / BYTES_PER_MISS)
@@ -45,9 +45,12 @@ final class Prefetcher {
               read(inodes, file, wanted);
             } finally {
               running.release();
+              file.forgetMisses(); // further ones show that the kernel has dropped the pages
             }
           },
           "fuse-prefetch");
+    } else {
+      file.forgetMisses();
     }
   }
 
