@@ -81,7 +81,7 @@ class Row:
     def best_peer(self) -> tuple[str, float] | None:
         """The fastest peer, and how many times as fast as it RegionFS is."""
         ours = self.values.get("regionfs")
-        ratios = {
+        ratios: dict[str, float] = {
             peer: self.values[peer] / ours if self.label.endswith(", s") else ours / self.values[peer]
             for peer in PEERS if ours and self.values.get(peer)}
         return min(ratios.items(), key=lambda item: item[1]) if ratios else None
