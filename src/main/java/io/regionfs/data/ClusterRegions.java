@@ -188,6 +188,12 @@ public final class ClusterRegions implements Regions {
   }
 
   @Override
+  @MustBeClosed
+  public Region beginPart(InodeId inode, NodeId host, long layoutVersion, long bytes) {
+    return remote.beginPart(inode, host, layoutVersion, bytes); // only calls reach a backup
+  }
+
+  @Override
   public void replaceLost(InodeId inode, NodeId copy) {
     at(copy).replaceLost(inode, copy);
   }

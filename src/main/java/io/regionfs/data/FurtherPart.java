@@ -1,6 +1,5 @@
 package io.regionfs.data;
 
-import io.regionfs.data.Regions.Fenced;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
@@ -11,8 +10,9 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.placement.Placer;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
-import java.util.LongSummaryStatistics;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.IntStream;
@@ -20,17 +20,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets a file go on at another host, from some offset on:
+ * Lets a file go on at other hosts, from some offset on:
  *
  * <ol>
  *   <li>Fence all parts with the layout's next version. Everybody else has to wait from now on.
- *   <li>Make the new region, and copy the <i>tail</i> there: what the file has beyond the offset.
- *   <li>Change the layout. This is the commit point.
+ *   <li>Begin the replicas of the new part, and copy the <i>tail</i> to each: what the file has
+ *       beyond the offset.
+ *   <li>Change the layout. This is the commit point. The new part has its backups in sync.
  *   <li>Free the tail at the old hosts.
  * </ol>
  *
  * <p>To undo the first two steps, anybody gives the unchanged layout that version. Those who wait
- * do so after a while ({@link Retry}).
+ * do so after a while ({@link Retry}), and so do the new hosts. Each new host reads its role from
+ * the layout, and frees its replica if it has none.
  */
 final class FurtherPart {
   private static final Logger LOG = LoggerFactory.getLogger(FurtherPart.class);
@@ -69,7 +71,7 @@ final class FurtherPart {
     this.regions = regions;
     this.layout = layout;
     this.next = layout.version() + 1;
-    this.last = layout.part(layout.parts().size() - 1).start();
+    this.last = layout.lastStart();
   }
 
   /**
@@ -81,7 +83,7 @@ final class FurtherPart {
    */
   void add(int full, long offset, long length) {
     require(layout.part(full).start() == last, "only its end can go on at another host");
-    require(!layout.isReplicated(), "it has copies");
+
     require(regions.areAllUpgraded(), "a host needs an upgrade first");
     regions.metadata().sync(); // the file may be new in a delegated directory
     try (Region file = regions.openParts(inode, layout.withVersion(next), null)) {
@@ -109,51 +111,74 @@ final class FurtherPart {
   }
 
   /**
-   * @param missing at least so many bytes are needed at all hosts together
+   * The hosts of the new part, its primary first.
+   *
+   * @param missing at least so many more bytes are needed for one replica of the file
    */
-  private NodeId choose(long tail, long missing) {
+  private List<NodeId> choose(long tail, long missing) {
     List<ClusterNode> nodes = regions.metadata().recentNodes();
     long room = 0;
     for (ClusterNode node : nodes) {
       room += layout.partOf(node.id()) >= 0 ? node.capacityBytes() : node.freeBytes();
     }
+    int wanted = layout.wanted();
     List<NodeId> hosts =
-        Placer.among(nodes).except(layout.hosts()).except(failed).emptiest(1, tail);
-    require(!hosts.isEmpty() && missing <= room, "the other hosts have no room");
-    return hosts.get(0);
+        Placer.among(nodes).except(layout.hosts()).except(failed).emptiest(wanted, tail);
+    require(hosts.size() == wanted && missing <= room / wanted, "the other hosts have no room");
+    return hosts;
   }
 
-  private void split(Region file, Range needed, NodeId target, long held) {
-    List<Fenced> fenced = new ArrayList<>();
+  private void split(Region file, Range needed, List<NodeId> targets, long held) {
+    Map<NodeId, Long> free = new HashMap<>();
+    for (NodeId backup :
+        lastParts().boxed().flatMap(at -> layout.part(at).inSync().stream()).toList()) {
+      SizeChange.tryTo(() -> free.put(backup, regions.at(backup).fence(inode, backup, next)));
+    }
+    long start;
     boolean done = false;
     try {
       for (NodeId host : layout.primaries()) {
-        fenced.add(regions.at(host).fence(inode, host, next));
+        free.put(host, regions.at(host).fence(inode, host, next));
       }
-      long start = start(file, needed, held, room(fenced));
-      if (fenced.get(Parts.FIRST).limited()) { // only a part in the layout gets memory then
-        start = behind(tail(file, start), start);
-        require(start < needed.to, "under a quota, its bytes cannot go to a new part");
-      }
+      start = start(file, needed, held, room(free));
       require(start < Math.max(needed.to, last + held), "the bytes cannot go to a new part");
-      done = commit(file, start, target);
+      if (!makeReplicas(file, start, targets)) {
+        return;
+      }
+      regions.changeLayout(inode, withPart(start, targets));
+      done = true;
     } catch (FsException e) {
-      done = e.errno() == Errno.ESTALE && fenced.isEmpty(); // another host was first
       if (e.errno() != Errno.ESTALE) {
         throw e;
       }
+      done = !free.containsKey(layout.home()); // another writer was first
+      return;
     } finally {
       if (!done) {
-        SizeChange.tryTo(() -> undo(target));
+        SizeChange.tryTo(() -> regions.raiseVersion(inode, layout));
       }
+      targets.forEach(host -> SizeChange.tryTo(() -> regions.replaceLost(inode, host)));
     }
+    LOG.info("file {} goes on at nodes {} from byte {}", inode, targets, start);
+    long rest = Region.MAX_SIZE - 1 - start;
+    SizeChange.tryTo(() -> file.allocate(FallocateMode.PUNCH_HOLE, start, rest));
   }
 
-  /** How many more bytes the last component has room for. */
-  private long room(List<Fenced> fenced) {
-    LongSummaryStatistics free =
-        lastParts().mapToLong(part -> fenced.get(part).freeBytes()).summaryStatistics();
-    return Math.max(0, free.getMin() - layout.stripeBytes()) * free.getCount();
+  private Layout withPart(long start, List<NodeId> hosts) {
+    Layout longer = layout.withComponent(start, hosts.subList(0, 1));
+    int added = layout.parts().size();
+    return longer.withPart(added, longer.part(added).withInSync(hosts.subList(1, hosts.size())));
+  }
+
+  /** How many more bytes the last component has room for, at all its replicas. */
+  private long room(Map<NodeId, Long> free) {
+    long least =
+        free.keySet().stream()
+            .filter(host -> layout.part(layout.partOf(host)).start() == last)
+            .mapToLong(free::get)
+            .min()
+            .orElseThrow();
+    return Math.max(0, least - layout.stripeBytes()) * lastParts().count();
   }
 
   /**
@@ -177,52 +202,25 @@ final class FurtherPart {
     return Math.max(last + PAGE_BYTES, offset / PAGE_BYTES * PAGE_BYTES);
   }
 
-  private static long behind(List<Range> tail, long start) {
-    return tail.isEmpty()
-        ? start
-        : (tail.get(tail.size() - 1).to + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
-  }
-
-  /** Returns false if the target is full or away. */
-  private boolean commit(Region file, long start, NodeId target) {
-    try {
-      makePart(file, start, target);
-    } catch (FsException e) {
-      if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EIO) {
-        throw e;
+  /** Returns false if one of the hosts is full or away, or still has old bytes of the file. */
+  private boolean makeReplicas(Region file, long start, List<NodeId> hosts) {
+    List<Range> tail = tail(file, start);
+    for (NodeId host : hosts) {
+      try (Region replica = regions.beginPart(inode, host, next, bytesOf(tail) + BUFFER_BYTES);
+          TransferBuffer buffer = regions.newBuffer(BUFFER_BYTES)) {
+        replica.writesInPiecesOf(PAGE_BYTES);
+        RegionCopy copy = new RegionCopy(file, replica, buffer);
+        tail.forEach(range -> copy.copyAll(range.from, range.to));
+      } catch (FsException e) {
+        if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EIO && e.errno() != Errno.EBUSY) {
+          throw e;
+        }
+        LOG.debug("file {} does not go on at node {}: {}", inode, host, e.getMessage());
+        failed.add(host);
+        return false;
       }
-      LOG.debug("file {} does not go on at node {}: {}", inode, target, e.getMessage());
-      failed.add(target);
-      return false;
     }
-    regions.changeLayout(inode, layout.withComponent(start, List.of(target)));
-    LOG.info("file {} goes on at node {} from byte {}", inode, target, start);
-    long rest = Region.MAX_SIZE - 1 - start;
-    SizeChange.tryTo(() -> file.allocate(FallocateMode.PUNCH_HOLE, start, rest));
     return true;
-  }
-
-  private void makePart(Region file, long start, NodeId target) {
-    try (Region part = regions.at(target).open(inode, target, true, next);
-        TransferBuffer buffer = regions.newBuffer(BUFFER_BYTES)) {
-      long free = regions.at(target).fence(inode, target, next).freeBytes();
-      List<Range> tail = tail(file, start);
-      require(free >= bytesOf(tail) + BUFFER_BYTES, "the other host is full by now");
-      part.writesInPiecesOf(PAGE_BYTES);
-      part.truncate(0);
-      RegionCopy copy = new RegionCopy(file, part, buffer);
-      for (Range range : tail) {
-        copy.copyAll(range.from, range.to);
-      }
-    }
-  }
-
-  private void undo(NodeId target) {
-    if (regions.raiseVersion(inode, layout).partOf(target) < 0) {
-      try (Region part = regions.at(target).open(inode, target, false, next)) {
-        part.truncate(0);
-      }
-    }
   }
 
   private static List<Range> tail(Region file, long offset) {

@@ -225,15 +225,31 @@ final class MultipartRegion implements Region {
     return Parts.sum(ofAll(Region::stat));
   }
 
-  /** Also frees the leftovers of changes that have failed. */
+  /** Also frees what failed changes have left. The modification time stays. */
   @Override
   public RegionStat finalStat() {
     List<RegionStat> all = ofAll(Region::finalStat);
-    if (all.stream().allMatch(part -> part.size() <= all.get(FIRST).size())) {
+    List<Integer> withTail =
+        IntStream.range(0, parts.count()).filter(this::hasTail).boxed().toList();
+    if (withTail.isEmpty() && all.stream().allMatch(part -> part.size() <= all.get(FIRST).size())) {
       return Parts.sum(all);
     }
     SizeChange.tryTo(() -> inTurn(0, turn -> turn.freeLeftovers(Long.MAX_VALUE)));
+    SizeChange.tryTo(() -> withTail.forEach(this::freeTail));
+    SizeChange.tryTo(() -> setModified(Parts.sum(all).mtime()));
     return stat();
+  }
+
+  /** Whether a part still has bytes that a {@link FurtherPart} has taken over. */
+  private boolean hasTail(int part) {
+    long end = parts.layout().componentEnd(part);
+    return end < MAX_SIZE && seek(part, end, false, -1) >= 0;
+  }
+
+  private void freeTail(int part) {
+    long end = parts.layout().componentEnd(part);
+    parts.change(
+        part, region -> region.allocate(FallocateMode.PUNCH_HOLE, end, MAX_SIZE - 1 - end));
   }
 
   private List<RegionStat> ofAll(Function<Region, RegionStat> stat) {

@@ -37,20 +37,28 @@ public interface Regions extends AutoCloseable {
   }
 
   /**
-   * Ends all use of a region under older versions of its file's layout.
+   * Ends all use of a region under older versions of its file's layout. A backup needs no fence.
    *
-   * @throws FsException ESTALE if another caller has fenced it with this version; EBUSY if it has
-   *     backups or is passed through
+   * @return the free memory of the host; 0 while it is being drained
+   * @throws FsException ESTALE if another caller has fenced it with this version; EBUSY if it is
+   *     passed through
    */
-  default Fenced fence(InodeId inode, NodeId home, long layoutVersion) {
+  default long fence(InodeId inode, NodeId host, long layoutVersion) {
     throw new FsException(Errno.EOPNOTSUPP, "regions are not fenced here");
   }
 
   /**
-   * @param freeBytes of the region's host; 0 while it is being drained
-   * @param limited whether a quota limits the file's memory
+   * Opens an empty replica of a part that this version of the file's layout is to have. When the
+   * layout has that version, the host takes its role there, or frees the replica. {@link
+   * #replaceLost} makes it look at once.
+   *
+   * @throws FsException ENOSPC if the host has no room for so many bytes; EBUSY if it has other
+   *     bytes of the file; ESTALE if the layout has this version already
    */
-  record Fenced(long freeBytes, boolean limited) {}
+  @MustBeClosed
+  default Region beginPart(InodeId inode, NodeId host, long layoutVersion, long bytes) {
+    throw new FsException(Errno.EOPNOTSUPP, "files get no further parts here");
+  }
 
   /** As {@link #open(InodeId, NodeId, boolean)}, for all parts of a file. */
   @MustBeClosed

@@ -35,6 +35,7 @@ import org.jspecify.annotations.Nullable;
  * one-sided. It calls the home for everything that changes how much memory the region holds.
  */
 final class RemoteRegion implements Region {
+
   private final CallTarget target;
   private final NodeId home;
   private final RemoteAccess access;
@@ -281,7 +282,11 @@ final class RemoteRegion implements Region {
 
   @Override
   public long append(TransferBuffer source, int position, int length, long id) {
-    return appender.append(length, local(source, position, length), id);
+    long offset = appender.append(length, local(source, position, length), id);
+    if (target.copy() != 0) {
+      writer.noteSequence(offset, length); // the primary reserves memory before each append
+    }
+    return offset;
   }
 
   @Override
@@ -377,13 +382,15 @@ final class RemoteRegion implements Region {
 
   @Override
   public void reserve(long offset, long length) {
+
     long end = offset + length;
     boolean has =
         untilDone(
             transfer ->
                 transfer.region().isWrittenByHome()
                     ? transfer.expose(offset, end, end, false).covers(offset, end, false)
-                    : writer.writable(transfer, offset, end, end) != null);
+                    : writer.reserve(
+                        transfer, offset, Math.toIntExact(length), target.copy() != 0));
     if (!has) {
       Region.super.reserve(offset, length);
     }

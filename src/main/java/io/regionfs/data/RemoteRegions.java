@@ -10,6 +10,7 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.AdoptCopy;
+import io.regionfs.proto.BeginPart;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
@@ -94,10 +95,18 @@ public final class RemoteRegions implements Regions {
   }
 
   @Override
-  public Fenced fence(InodeId inode, NodeId home, long layoutVersion) {
+  public long fence(InodeId inode, NodeId host, long layoutVersion) {
     HomeCall call = HomeCall.newBuilder().setInode(inode.value()).setFence(layoutVersion).build();
-    var reply = caller.untilAnswered(home, call, homes.options().attempt()).getFenced();
-    return new Fenced(reply.getFreeBytes(), reply.getLimited());
+    return ask(host, call).getFenced().getFreeBytes();
+  }
+
+  @Override
+  @MustBeClosed
+  public Region beginPart(InodeId inode, NodeId host, long layoutVersion, long bytes) {
+    long number = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+    BeginPart.Builder part = BeginPart.newBuilder().setLayoutVersion(layoutVersion).setBytes(bytes);
+    var unused = ask(host, copyCall(inode, number).setBeginPart(part).build());
+    return openCopy(inode, host, number);
   }
 
   @Override

@@ -129,6 +129,19 @@ final class RemoteWriter {
   }
 
   /**
+   * Has a range exposed for writing, and returns false as {@link #writable} returns null.
+   *
+   * @param ahead whether to ask for as much memory as a write of the range would
+   */
+  boolean reserve(Transfer transfer, long offset, int length, boolean ahead)
+      throws TransferException, RpcException, InterruptedException {
+    long end = offset + length;
+    long word = transfer.region().sizeWord();
+    boolean exact = !ahead || word == RemoteRegionState.UNKNOWN;
+    return writable(transfer, offset, end, exact ? end : wantedEnd(word, offset, length)) != null;
+  }
+
+  /**
    * Writes only the data, into a range at the end that the home has reserved. One attempt. Returns
    * false if the region has become direct meanwhile, or has moved away: then others may have
    * written the range.
@@ -379,7 +392,7 @@ final class RemoteWriter {
     return Math.min(offset + ahead, most);
   }
 
-  private void noteSequence(long offset, int length) {
+  void noteSequence(long offset, int length) {
     long before = offset == sequentialEnd ? sequentialBytes : 0;
     sequentialEnd = offset + length;
     sequentialBytes = before + length;

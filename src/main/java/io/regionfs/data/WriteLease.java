@@ -95,11 +95,17 @@ final class WriteLease {
     }
   }
 
-  /** Whether the home has memory for the range. After a refusal nothing has changed anywhere. */
+  /**
+   * Whether all replicas have memory for the range. After a refusal nothing has changed anywhere.
+   */
   @GuardedBy("turn")
   private boolean isReady(long offset, int length) {
     try {
-      return home.prepareWrite(offset, length);
+      boolean ready = home.prepareWrite(offset, length);
+      for (int i = 0; ready && i < copies.size(); i++) {
+        boolean unused = copies.get(i).prepareWrite(offset, length);
+      }
+      return ready;
     } catch (FsException e) {
       return refused(e);
     }

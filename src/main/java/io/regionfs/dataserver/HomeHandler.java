@@ -204,6 +204,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     }
     if (call.hasFindMissing()
         || call.hasMakeCopy()
+        || call.hasBeginPart()
         || call.hasDropCopy()
         || call.hasTakeNoFiles()) {
       replicator.catchUp();

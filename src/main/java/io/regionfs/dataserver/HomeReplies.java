@@ -1,7 +1,6 @@
 package io.regionfs.dataserver;
 
 import com.google.errorprone.annotations.CheckReturnValue;
-import io.regionfs.data.Regions;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -160,15 +159,8 @@ final class HomeReplies {
     return reply(HomeReply.newBuilder().setSizeWord(word));
   }
 
-  static Reply fenced(Regions.Fenced fenced) {
-    return Reply.newBuilder()
-        .setHome(
-            HomeReply.newBuilder()
-                .setFenced(
-                    Fenced.newBuilder()
-                        .setFreeBytes(fenced.freeBytes())
-                        .setLimited(fenced.limited())))
-        .build();
+  static Reply fenced(long freeBytes) {
+    return reply(HomeReply.newBuilder().setFenced(Fenced.newBuilder().setFreeBytes(freeBytes)));
   }
 
   static Reply oldWord(long word) {

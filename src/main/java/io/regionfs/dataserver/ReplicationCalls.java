@@ -19,6 +19,7 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
     return switch (call.getCallCase()) {
       case KEEP_COPIES,
           MAKE_COPY,
+          BEGIN_PART,
           ADOPT_COPY,
           RENUMBER_COPY,
           DROP_COPY,
@@ -38,6 +39,7 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
       case KEEP_COPIES -> replication.get().keep(inode, call.getKeepCopies());
       case MAKE_COPY ->
           replication.get().makeBackup(inode, call.getCopy(), new NodeId(call.getMakeCopy()));
+      case BEGIN_PART -> replication.get().beginPart(inode, call.getCopy(), call.getBeginPart());
       case ADOPT_COPY -> {
         AdoptCopy ask = call.getAdoptCopy();
         OffsetChecks.checkSize(ask.getSize());

@@ -61,6 +61,11 @@ public record Layout(long version, long stripeBytes, List<ReplicaSet> parts) {
     return parts.get(0).wanted();
   }
 
+  /** Where the last component begins. */
+  public long lastStart() {
+    return parts.get(parts.size() - 1).start();
+  }
+
   public boolean hasSeveralParts() {
     return parts.size() > 1;
   }
@@ -95,6 +100,11 @@ public record Layout(long version, long stripeBytes, List<ReplicaSet> parts) {
       return limit;
     }
     return offset + Math.min(stripeBytes - offset % stripeBytes, limit - offset);
+  }
+
+  /** Where the component of a part ends; {@link Long#MAX_VALUE} for the last one. */
+  public long componentEnd(int part) {
+    return startOrEnd(endOfComponentAt(parts.get(part).start()));
   }
 
   /** The first offset from this one on that belongs to the part; -1 if there is none. */

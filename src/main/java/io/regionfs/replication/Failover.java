@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Makes this host the home of regions of which it has copies: when their home has ended, has lost
- * its memory, or hands them over. Drops copies that nobody needs.
+ * its memory, or hands them over, and when they are of a new part. Drops copies that nobody needs.
  */
 final class Failover {
   private static final Logger LOG = LoggerFactory.getLogger(Failover.class);
@@ -41,6 +41,9 @@ final class Failover {
    * How often homes are asked whether they still have the regions of which this host has copies.
    */
   private static final long ASKED_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  /** After this time, the writer that has begun a pending replica is taken for dead. */
+  private static final long PENDING_NANOS = TimeUnit.SECONDS.toNanos(60);
 
   private static final int LOCKS = 64;
 
@@ -149,10 +152,35 @@ final class Failover {
 
   /** As {@link io.regionfs.data.Regions#replaceLost}. */
   void replaceLost(InodeId inode) {
+    settlePending(inode);
     Held copy = held.all().get(inode);
     if (copy != null && !copy.home().equals(NodeId.NONE)) {
       ask(copy.home(), List.of(inode), Map.of(inode, copy));
     }
+  }
+
+  /**
+   * Gives the pending replica of a file its role, or frees it. Does nothing if there is none.
+   *
+   * @throws FsException EBUSY if its writer may still add it to the layout
+   */
+  void settlePending(InodeId inode) {
+    Held copy = held.all().get(inode);
+    if (copy != null && copy.pendingVersion() != 0) {
+      replaceHome(inode, copy, false);
+    }
+  }
+
+  /** The file, with a layout to which the writer of a pending replica cannot add that any more. */
+  private Attributes afterWriterOf(Held pending, InodeId inode) {
+    Attributes file = homes.attributes(inode);
+    if (file.layout().version() >= pending.pendingVersion()) {
+      return file;
+    }
+    if (System.nanoTime() - pending.since() < PENDING_NANOS) {
+      throw new FsException(Errno.EBUSY, "this host is getting a further part of file " + inode);
+    }
+    return steps.fence(inode);
   }
 
   /**
@@ -282,7 +310,11 @@ final class Failover {
       if (moving.contains(inode) || !copy.equals(held.all().get(inode))) {
         return;
       }
-      if (held.isReplacingHome(inode)) {
+      if (copy.pendingVersion() != 0) {
+        if (findHome(inode, copy, id -> afterWriterOf(copy, id), null)) {
+          memory.reportUse(memory.find(inode)); // before the former hosts free these bytes
+        }
+      } else if (held.isReplacingHome(inode)) {
         findHome(inode, copy, steps::fence, null); // an answer was lost
       } else if (replicator.isHeldBack(inode, copy.number())) {
         LOG.trace("the journal that made the backup of region {} is still here", inode);

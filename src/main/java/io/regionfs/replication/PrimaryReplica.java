@@ -150,6 +150,11 @@ public final class PrimaryReplica implements ChangeOrder {
     }
   }
 
+  @Override
+  public void recallWriteLease() {
+    inOrder(() -> {});
+  }
+
   /** Whether this thread may change the region. */
   boolean isChangedByThisThread() {
     return order.isHeldByCurrentThread() || writer.isCalledByThisThread();
@@ -316,21 +321,24 @@ public final class PrimaryReplica implements ChangeOrder {
   }
 
   private void orGiveUp(List<Backup> some, Consumer<Backup> action) {
-    List<Backup> failed = new ArrayList<>();
+    boolean failed = false;
     for (Backup copy : some) {
       try {
         Uninterrupted.run(() -> action.accept(copy));
       } catch (FsException e) {
-        LOG.warn(
-            "node {} has no copy of region {} any more: {}", copy.host(), inode, e.getMessage());
-        copy.failed(e);
-        failed.add(copy);
+        giveUp(copy, e);
+        failed = true;
       }
     }
-    if (!failed.isEmpty()) {
-      giveUp(failed);
+    if (failed) {
       tell();
     }
+  }
+
+  private void giveUp(Backup copy, FsException why) {
+    LOG.warn("node {} has no copy of region {} any more: {}", copy.host(), inode, why.getMessage());
+    copy.failed(why);
+    giveUp(List.of(copy));
   }
 
   void giveUp(List<Backup> some) {
@@ -380,6 +388,49 @@ public final class PrimaryReplica implements ChangeOrder {
 
   // ---- changes
 
+  /** As {@link #reserve(long, long, Consumer)}, for a write. */
+  private void reserve(long offset, long length) {
+    int known = (int) Math.min(length, Integer.MAX_VALUE);
+    reserve(
+        offset,
+        length,
+        copy -> {
+          if (!copy.hasMemory(offset, known)) {
+            copy.reserve(offset, known);
+          }
+        });
+  }
+
+  /**
+   * Gets the memory for a change before any replica changes.
+   *
+   * @throws FsException ENOSPC if this host is full, or if a backup's host is and the file
+   *     {@linkplain Resync#needsFurtherPart needs a further part}
+   */
+  private void reserve(long offset, long length, Consumer<Region> atBackup) {
+    region.reserve(offset, length);
+    if (offset + length <= Replicator.SMALL_BYTES || isOnlyMoving()) {
+      return;
+    }
+    List<Backup> reserved = new ArrayList<>();
+    for (Backup copy : copies) {
+      try {
+        if (copy.counts()) {
+          Uninterrupted.run(() -> atBackup.accept(copy.region()));
+          reserved.add(copy);
+        }
+      } catch (FsException e) {
+        if (e.errno() == Errno.ENOSPC && resync.needsFurtherPart(offset + length)) {
+          region.shape().trim();
+          at(reserved, other -> other.truncate(region.slot().size()));
+          throw e;
+        }
+        giveUp(copy, e);
+      }
+    }
+    tell();
+  }
+
   private void writeCopies(long offset, long length, MemoryBytes.Source source) {
     if (source instanceof RegisteredSource registered) {
       atCopies(
@@ -402,7 +453,7 @@ public final class PrimaryReplica implements ChangeOrder {
   public void write(long offset, long length, MemoryBytes.Source source) {
     inOrder(
         () -> {
-          region.reserve(offset, length);
+          reserve(offset, length);
           writeCopies(offset, length, source);
           region.write(offset, length, source);
         });
@@ -418,7 +469,7 @@ public final class PrimaryReplica implements ChangeOrder {
           }
           long end = region.slot().size();
           OffsetChecks.checkWrite(end, length);
-          region.reserve(end, length);
+          reserve(end, length);
           if (id != 0 && length <= PIECE_BYTES) {
             appendCopies(end, (int) length, source, id);
           } else {
@@ -478,7 +529,10 @@ public final class PrimaryReplica implements ChangeOrder {
     inOrder(
         () -> {
           if (mode != FallocateMode.PUNCH_HOLE) {
-            region.reserve(offset, length);
+            reserve(
+                offset,
+                length,
+                copy -> copy.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, offset, length));
           }
           atCopies(copy -> copy.allocate(mode, offset, length));
           region.shape().allocate(mode, offset, length);
@@ -510,7 +564,7 @@ public final class PrimaryReplica implements ChangeOrder {
           PageRuns runs = extension.runs();
           if (region.changes().appends().find(extension.id()) == null) {
             for (int run = 0; run < runs.size(); run++) {
-              region.reserve(extension.offset() + runs.start(run), runs.end(run) - runs.start(run));
+              reserve(extension.offset() + runs.start(run), runs.end(run) - runs.start(run));
             }
             extendCopies(extension, address);
           }

@@ -10,6 +10,7 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.proto.BeginPart;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.HomeReply;
@@ -525,6 +526,22 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     start();
   }
 
+  /** As {@link io.regionfs.data.Regions#beginPart}. */
+  public void beginPart(InodeId inode, long number, BeginPart ask) {
+    BackupReplicas.Held former = memory.heldCopies().all().get(inode);
+    if (former != null && former.number() == number) {
+      return; // the call was repeated
+    }
+    failover.settlePending(inode);
+    Layout layout = hosts.homes().attributes(inode).layout();
+    if (layout.version() + 1 != ask.getLayoutVersion()
+        || layout.partOf(hosts.homes().self()) >= 0) {
+      throw new FsException(Errno.ESTALE, "the layout of file " + inode + " has changed");
+    }
+    memory.beginPart(inode, number, ask.getLayoutVersion(), ask.getBytes());
+    start();
+  }
+
   /** As {@link BackupReplicas#adopt}. */
   public CopyAdopted adoptBackup(InodeId inode, long number, NodeId primary, long size) {
     requirePrimary(inode, primary);
@@ -537,6 +554,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
    * believe that it is still a primary, and this host may have another part.
    */
   private void requirePrimary(InodeId inode, NodeId host) {
+    failover.settlePending(inode);
     Layout layout = hosts.homes().attributes(inode).layout();
     if (layout.roleOf(host) != ReplicaSet.Role.PRIMARY) {
       throw new FsException(

@@ -2,6 +2,7 @@ package io.regionfs.replication;
 
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -12,6 +13,7 @@ import io.regionfs.placement.Placer;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.MemorySource;
+import io.regionfs.store.Pages;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -129,6 +131,23 @@ final class Resync {
       }
     }
     return null;
+  }
+
+  /**
+   * Whether the file keeps all its replicas only by going on in a further part, after a backup had
+   * no room for a change that ends here. Otherwise that backup is given up, and another host gets
+   * one if it can.
+   */
+  boolean needsFurtherPart(long end) {
+    Layout layout = hosts.homes().attributes(inode).layout();
+    List<ClusterNode> nodes = hosts.homes().recentNodes();
+    Placer others = Placer.among(nodes).except(layout.hosts());
+    return hosts.steps().isPrimaryIn(layout)
+        && hosts.steps().ownPart(layout).start() == layout.lastStart()
+        && region.nextData(Pages.up(end)) < 0
+        && nodes.stream().allMatch(ClusterNode::knowsLayouts)
+        && others.emptiest(1, region.slot().allocatedBytes()).isEmpty()
+        && others.emptiest(layout.wanted(), 0).size() == layout.wanted();
   }
 
   /** Returns false if the copy was given up. */

@@ -33,10 +33,19 @@ public final class BackupReplicas {
    * @param home of the region; {@link NodeId#NONE} if a former process had the copy, so that it is
    *     not known
    * @param number of the copy when this home made or adopted it
+   * @param since when this object was made, by System.nanoTime
    */
-  public record Held(LentRegion region, NodeId home, long number) {
+  public record Held(LentRegion region, NodeId home, long number, long since) {
     Held(LentRegion region, NodeId home) {
-      this(region, home, region.slot().copyNumber());
+      this(region, home, region.slot().copyNumber(), System.nanoTime());
+    }
+
+    /**
+     * The version of the layout that decides on a <i>pending</i> replica: one of a further part,
+     * whose role this host does not know yet. 0 for other replicas.
+     */
+    public long pendingVersion() {
+      return home.equals(NodeId.NONE) ? region.slot().leastLayout() : 0;
     }
   }
 
@@ -59,11 +68,23 @@ public final class BackupReplicas {
 
   /** Begins an empty copy. Earlier ones of the same region are dropped. */
   synchronized void make(InodeId inode, long number, NodeId home) {
+    Held former = copies.get(inode);
+    if (former != null && former.pendingVersion() != 0) {
+      throw new FsException(Errno.EBUSY, "this host is getting a further part of file " + inode);
+    }
     drop(inode);
     RegionSlot slot = slots.occupy(inode, clock.instant());
     slot.setCopyNumber(number);
     slot.setState(Slot.IS_COPY);
     copies.put(inode, new Held(new LentRegion(inode, slot, host, clock), home));
+  }
+
+  /** Begins a pending replica. Hosts that come here for the part wait until its role is known. */
+  synchronized void makePending(InodeId inode, long number, long layoutVersion) {
+    make(inode, number, NodeId.NONE);
+    LentRegion region = find(inode, number);
+    region.role().become(Role.CANDIDATE);
+    boolean unused = region.slot().raiseLeastLayout(layoutVersion);
   }
 
   /**

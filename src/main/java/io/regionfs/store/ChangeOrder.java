@@ -48,6 +48,9 @@ public interface ChangeOrder {
    */
   void admitReader(NodeId reader);
 
+  /** When this returns, no other host has a write lease. */
+  void recallWriteLease();
+
   /**
    * The region is gone from this host. Does not wait.
    *

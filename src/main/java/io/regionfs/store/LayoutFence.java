@@ -47,10 +47,10 @@ public final class LayoutFence {
    * When this returns, nobody reads or changes the region under an older version.
    *
    * @throws FsException ESTALE if another caller has asked for this version first; EBUSY if the
-   *     kernel uses the region, if it has backups, or if an operation does not end
+   *     kernel uses the region, or if an operation does not end
    */
   void raise(long version) {
-    requireAlone();
+    requireNotPassedThrough();
     if (!region.slot().raiseLeastLayout(version)) {
       throw new FsException(Errno.ESTALE, "another host is changing the file's layout");
     }
@@ -61,17 +61,18 @@ public final class LayoutFence {
       }
       LockSupport.parkNanos(PAUSE_NANOS);
     }
-    requireAlone();
+    ChangeOrder order = region.changes().order();
+    if (order != null) {
+      order.recallWriteLease(); // calls under a lease name no version
+    }
+    requireNotPassedThrough();
     region.withdraw();
     region.fence();
   }
 
-  private void requireAlone() {
+  private void requireNotPassedThrough() {
     if (region.slot().isDirect()) {
       throw new FsException(Errno.EBUSY, "programs of its host have the file open");
-    }
-    if (region.changes().areCopiesWanted()) {
-      throw new FsException(Errno.EBUSY, "the file has copies, or is moving");
     }
   }
 }

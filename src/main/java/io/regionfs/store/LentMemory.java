@@ -13,7 +13,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
-import io.regionfs.proto.Fenced;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
@@ -387,11 +386,11 @@ public final class LentMemory implements Regions {
   }
 
   @Override
-  public Fenced fence(InodeId inode, NodeId home, long layoutVersion) {
-    LentRegion region = find(inode);
-    boolean limited = host.allowances().isLimited(region.lentSlot());
-    region.layoutFence().raise(layoutVersion);
-    return new Fenced(Math.max(0, offeredBytes() - host.budget().usedBytes()), limited);
+  public long fence(InodeId inode, NodeId host, long layoutVersion) {
+    if (!held.has(inode)) { // a backup that is promoted later changes the layout's version
+      find(inode).layoutFence().raise(layoutVersion);
+    }
+    return Math.max(0, freeBytes());
   }
 
   @Override
@@ -488,6 +487,28 @@ public final class LentMemory implements Regions {
       }
       held.make(inode, number, primary);
     }
+  }
+
+  /** As {@link Regions#beginPart}. The caller has checked the version. */
+  public void beginPart(InodeId inode, long number, long layoutVersion, long bytes) {
+    checkInode(inode);
+    if (closed || number == 0) {
+      throw new FsException(Errno.EIO, "no part can be made now");
+    }
+    if (freeBytes() < bytes) {
+      throw new FsException(Errno.ENOSPC, "the other host is full by now");
+    }
+    synchronized (held) {
+      if (hasBytesOf(inode)) {
+        throw new FsException(Errno.EBUSY, "the other host has bytes of file " + inode);
+      }
+      held.makePending(inode, number, layoutVersion);
+    }
+  }
+
+  /** Tells the service at once what a region uses, if a quota limits that. */
+  public void reportUse(LentRegion region) {
+    host.allowances().freed(region.lentSlot());
   }
 
   /** As {@link BackupReplicas#promote}. */

@@ -157,6 +157,7 @@ public final class RegionShape {
       }
       if (grows) {
         slot.growTo(end);
+        keepBeyondSize &= memory.extents().end() > Pages.up(slot.size());
       }
       lentSlot.touch();
       return true;

@@ -14,8 +14,8 @@ import io.regionfs.data.Slot;
  * UNDECIDED  PRIMARY    the layout names this host as the primary, and has or wants backups
  * UNDECIDED  SOLE       the layout names only this host
  * UNDECIDED  BACKUP     another host was promoted, and the layout keeps this one
- * BACKUP     CANDIDATE  it asks to be promoted, in a move or a fail-over
- * CANDIDATE  BACKUP     the service has refused
+ * BACKUP     CANDIDATE  it asks to be promoted, in a move or a fail-over, or is of a new part
+ * CANDIDATE  BACKUP     the service has refused, or has named another primary
  * CANDIDATE  UNDECIDED  the service has agreed; the region now counts for quotas
  * </pre>
  */

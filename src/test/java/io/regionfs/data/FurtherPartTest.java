@@ -10,13 +10,13 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
-import io.regionfs.model.NotPrimaryException;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -270,18 +270,53 @@ class FurtherPartTest {
     appendBlocks(0, 2);
     long next = layout().version() + 1;
     var unused = fourth.fence(INODE, ONE, next);
-    try (Region part = fourth.open(INODE, TWO, true, next)) {
-      unused = fourth.fence(INODE, TWO, next);
+    try (Region part = fourth.beginPart(INODE, TWO, next, 0)) {
       var raised = homes.changeLayout(INODE, layout()); // as one who has waited long enough
       assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
       assertThat(layout().version()).isGreaterThan(raised.layout().version());
 
-      assertThatThrownBy(() -> part.truncate(0)).isInstanceOf(NotPrimaryException.class);
-      assertThatThrownBy(() -> others.write(part, 0, block(99)))
-          .isInstanceOf(NotPrimaryException.class);
+      assertThatThrownBy(() -> part.truncate(0)).hasMessageContaining("EIO");
+      assertThatThrownBy(() -> others.write(part, 0, block(99))).hasMessageContaining("EIO");
+      assertThatThrownBy(() -> fourth.beginPart(INODE, THREE, next, 0))
+          .hasMessageContaining("ESTALE");
     }
 
     assertBlocks(ones, atOne, 2);
+    assertBlocks(others, elsewhere, 2);
+  }
+
+  @Test
+  void theReplicaOfAWriterThatHasDiedIsFreed() throws Exception {
+    appendBlocks(0, 1);
+    long before = homes.usedBytes(TWO);
+    try (Region part = fourth.beginPart(INODE, TWO, layout().version() + 1, MIB)) {
+      others.write(part, MIB, block(1));
+    }
+    homes.restart(TWO);
+    assertThatThrownBy(() -> fourth.replaceLost(INODE, TWO)).hasMessageContaining("EBUSY");
+    assertThat(homes.usedBytes(TWO)).isGreaterThan(before);
+    var raised = homes.changeLayout(INODE, layout()); // as one who has waited long enough
+    while (homes.usedBytes(TWO) > before) {
+      Thread.sleep(5);
+    }
+    assertThat(raised.layout().hosts()).containsExactly(ONE);
+  }
+
+  @Test
+  void thePartOfAWriterThatDiesAfterItsCommitIsUsedAndTheTailIsFreed() {
+    appendBlocks(0, 2);
+    long next = layout().version() + 1;
+    var unused = fourth.fence(INODE, ONE, next);
+    try (Region part = fourth.beginPart(INODE, TWO, next, MIB)) {
+      others.write(part, MIB, block(1));
+    }
+    var changed = homes.changeLayout(INODE, layout().withComponent(MIB, List.of(TWO)));
+
+    assertBlocks(ones, atOne, 2);
+    Instant modified = atOne.stat().mtime();
+    assertThat(atOne.finalStat().allocatedBytes()).isEqualTo(2L * MIB);
+    assertThat(atOne.stat().mtime()).isEqualTo(modified);
+    assertThat(layout()).isEqualTo(changed.layout());
     assertBlocks(others, elsewhere, 2);
   }
 

@@ -500,6 +500,10 @@ final class MovingHomes implements AutoCloseable {
     home(id).alive = true;
   }
 
+  long usedBytes(NodeId id) {
+    return home(id).memory.usedBytes();
+  }
+
   Replicator keeper(NodeId id) {
     return home(id).keeper;
   }

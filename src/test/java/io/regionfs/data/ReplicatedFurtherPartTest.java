@@ -1,0 +1,119 @@
+package io.regionfs.data;
+
+import static io.regionfs.data.MovingHomes.ONE;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
+import io.regionfs.verbs.Atomics;
+import io.regionfs.verbs.DeviceUnderTest;
+import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.soft.SeatedDevice;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A replicated file for which none of six hosts has room. */
+@Timeout(120)
+@SuppressWarnings("MustBeClosedChecker") // closed after each test
+class ReplicatedFurtherPartTest {
+  private static final InodeId INODE = new InodeId(1);
+  private static final int MIB = 1 << 20;
+  private static final List<NodeId> HOSTS =
+      IntStream.range(0, 6).mapToObj(i -> new NodeId(ONE.value() + i)).toList();
+
+  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
+  private final MovingHomes homes = new MovingHomes(device, HOSTS.toArray(NodeId[]::new));
+  private final Fabric fabric = device.open();
+  private final RemoteRegions remote = homes.remote(fabric);
+  private final RegionBytes bytes = new RegionBytes(remote);
+
+  ReplicatedFurtherPartTest() throws IOException {}
+
+  @AfterEach
+  void close() throws IOException {
+    bytes.close();
+    remote.close();
+    homes.close();
+    fabric.close();
+    device.close();
+  }
+
+  private Layout layout() {
+    return homes.attributes(INODE).layout();
+  }
+
+  /** Leaves 10 MiB at each host, and less at the file's last backup. */
+  private void makeFile(int wanted, int lessMib) {
+    homes.make(INODE, wanted);
+    NodeId tight = layout().part(0).inSync().get(wanted - 2);
+    for (NodeId host : HOSTS) {
+      long free = (host.equals(tight) ? 10L - lessMib : 10L) * MIB;
+      try (Region ballast = remote.open(new InodeId(100 + host.value()), host, true)) {
+        ballast.allocate(FallocateMode.ALLOCATE, 0, MovingHomes.MEMORY_BYTES - free);
+      }
+    }
+  }
+
+  private static byte[] block(int number) {
+    return RegionBytes.pattern(MIB, number);
+  }
+
+  /**
+   * @param how "lease" writes from a host that takes a write lease
+   */
+  @ParameterizedTest
+  @CsvSource({"2,0,append", "2,2,append", "2,2,lease", "3,2,write", "3,2,fallocate"})
+  void allPartsKeepTheirReplicas(int wanted, int lessMib, String how) {
+    makeFile(wanted, lessMib);
+    NodeId idle =
+        HOSTS.stream().filter(host -> layout().partOf(host) < 0).findFirst().orElseThrow();
+    Regions regions = how.equals("lease") ? homes.regionsAt(idle) : homes.following(remote);
+    try (Region file = regions.open(INODE, layout(), false);
+        RegionBytes writer = new RegionBytes(regions)) {
+      if (how.equals("fallocate")) {
+        file.allocate(FallocateMode.ALLOCATE, 0, 14L * MIB);
+      }
+      for (int i = 0; i < 14; i++) {
+        if (how.equals("append")) {
+          assertThat(writer.append(file, block(i))).isEqualTo((long) i * MIB);
+        } else {
+          writer.write(file, (long) i * MIB, block(i));
+        }
+        assertThat(layout().parts()).noneMatch(ReplicaSet::lacksReplicas);
+      }
+      assertThat(file.finalStat().allocatedBytes()).isEqualTo(14L * MIB);
+    }
+    assertThat(layout().parts()).hasSize(2);
+
+    layout().primaries().forEach(homes::kill);
+    try (Region file = homes.following(remote).open(INODE, layout(), false)) {
+      for (int i = 0; i < 14; i++) {
+        assertThat(Arrays.mismatch(bytes.read(file, (long) i * MIB, MIB), block(i))).isEqualTo(-1);
+      }
+    }
+  }
+
+  @Test
+  void noPartIsMadeWithTooFewReplicas() {
+    makeFile(2, 0);
+    List<NodeId> idle = HOSTS.stream().filter(host -> layout().partOf(host) < 0).toList();
+    idle.subList(1, idle.size()).forEach(homes::kill);
+    try (Region file = homes.following(remote).open(INODE, layout(), false)) {
+      bytes.write(file, 0, block(0));
+      assertThatThrownBy(() -> file.allocate(FallocateMode.ALLOCATE, 0, 12L * MIB))
+          .hasMessageContaining("ENOSPC");
+    }
+    assertThat(layout().parts()).hasSize(1);
+  }
+}
