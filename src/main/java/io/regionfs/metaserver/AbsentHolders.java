@@ -3,6 +3,7 @@ package io.regionfs.metaserver;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.Delegated;
+import io.regionfs.proto.HostAllowanceList;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import java.time.Duration;
@@ -16,8 +17,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Releases the delegated directories of nodes that ended in the middle of their work and have not
- * come back in time. Each leader counts the time anew, because a node cannot come back while the
- * service is away. Safe for use by many threads.
+ * come back in time. Their allowances of quotas end at once. Each leader counts the time anew,
+ * because a node cannot come back while the service is away. Safe for use by many threads.
  */
 final class AbsentHolders {
   private static final Logger LOG = LoggerFactory.getLogger(AbsentHolders.class);
@@ -48,6 +49,8 @@ final class AbsentHolders {
     for (int node : absent) {
       if (!now.isBefore(due.computeIfAbsent(node, unused -> now.plus(releaseAfter)))) {
         release(node);
+      } else if (replica.<Boolean>read(names -> keepsRoomFromOthers(names, node))) {
+        propose(Delegated.newBuilder().setAllowances(HostAllowanceList.getDefaultInstance()), node);
       }
     }
   }
@@ -67,10 +70,17 @@ final class AbsentHolders {
         "Node {} has been away for {} s: releasing its directories without its last changes",
         node,
         releaseAfter.toSeconds());
-    Delegated.Builder all =
-        Delegated.newBuilder().setNode(node).setAllReturned(true).setIfAbsent(true);
+    propose(Delegated.newBuilder().setAllReturned(true), node);
+  }
+
+  private static boolean keepsRoomFromOthers(Namespace names, int node) {
+    return names.quotaHolders().hasAllowance(node) && !names.awaitsJournalOf(node);
+  }
+
+  private void propose(Delegated.Builder inPlaceOfNode, int node) {
+    inPlaceOfNode.setNode(node).setIfAbsent(true);
     boolean unused =
-        proposals.proposeIf(Operation.newBuilder().setDelegated(all).build(), () -> true);
+        proposals.proposeIf(Operation.newBuilder().setDelegated(inPlaceOfNode).build(), () -> true);
   }
 
   /** Adds to the counts of files how long the directories of absent nodes still wait. */

@@ -334,7 +334,7 @@ final class LayoutModel {
     }
   }
 
-  /** A host that is away keeps its allowances. */
+  /** A host that is away keeps the allowances of its files. */
   private boolean isShort(Errno errno, long needed) {
     return errno == Errno.ENOSPC
         ? setting.scarce

@@ -115,6 +115,24 @@ class LostHolderTest {
   }
 
   @Test
+  void othersGetTheRoomOfAHostThatIsAway(@TempDir Path journals) throws IOException {
+    work(journals, Duration.ofHours(1));
+    lost.kill();
+    int node = lost.id().value();
+    DelegatingCluster.await(
+        "the end of its allowance",
+        () -> cluster.replica.read(names -> !names.quotaHolders().hasAllowance(node)));
+    cluster.heal();
+    for (int i = 2; i < 100; i++) {
+      other.create(InodeId.ROOT, "f" + i, FileType.FILE);
+    }
+
+    cluster.node("lost", true);
+    assertThat(names(directory)).containsExactlyInAnyOrder("renamed", "result");
+    assertThat(other.metadata.checkQuotas(false).getDifferencesList()).isEmpty();
+  }
+
+  @Test
   void aHostThatComesBackInTimeLosesNothing(@TempDir Path journals) throws IOException {
     work(journals, Duration.ofHours(1));
     lost.kill();

@@ -140,6 +140,9 @@ final class DelegatedCommands {
 
   /** Directories of an earlier run, whose journal nobody has, are returned without one. */
   private void returnOfEarlierRun(Delegated batch) {
+    if (batch.getIfAbsent() && batch.hasAllowances()) {
+      inodes.quotas().hosts().end(batch.getNode());
+    }
     if (batch.getAllReturned()) {
       delegations.release(batch.getNode());
       return;

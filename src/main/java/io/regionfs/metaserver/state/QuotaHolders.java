@@ -30,6 +30,11 @@ public final class QuotaHolders {
         : inodes.delegations().busy().stream().filter(nodes::isLiving).toList();
   }
 
+  /** Whether a quota reserves room for the node. */
+  public boolean hasAllowance(int node) {
+    return !quotas.hosts().of(node, quota -> true).isEmpty();
+  }
+
   /** Whether statfs(2) of an inode may show a quota. A new inode may not be known here yet. */
   public boolean mayShowQuota(long id) {
     Inode inode = inodes.find(id);

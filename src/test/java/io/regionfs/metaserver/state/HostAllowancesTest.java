@@ -9,6 +9,8 @@ import io.regionfs.proto.Create;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.HostAllowance;
+import io.regionfs.proto.HostAllowanceList;
+import io.regionfs.proto.JournalBackupHosts;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import java.io.ByteArrayInputStream;
@@ -89,6 +91,31 @@ class HostAllowancesTest {
   }
 
   @Test
+  void theAllowanceOfALostNodeCanEndBeforeItsDirectories() {
+    ask(0, 1);
+    Delegated.Builder end =
+        Delegated.newBuilder().setIfAbsent(true).setAllowances(HostAllowanceList.newBuilder());
+    send(end);
+    assertThat(left(tree.namespace)).isEqualTo(70);
+    tree.expire(NODE);
+    send(end);
+    assertThat(left(tree.namespace)).isEqualTo(80);
+    assertThat(tree.namespace.inodes().delegations().holder(held)).isEqualTo(NODE);
+  }
+
+  @Test
+  void aSnapshotKnowsWhichJournalItsBackupsHaveNotSent() throws IOException {
+    Delegations.Holder holder = tree.namespace.inodes().delegations().holderOf(NODE);
+    holder.carriedOut(5);
+    holder.setBackups(JournalBackupHosts.newBuilder().setId(9).addHosts(2).build());
+    tree.expire(NODE);
+    releaseIfAbsent();
+    Namespace read = fromSnapshot();
+    assertThat(read.inodes().delegations().lastOfUnheard(NODE, JOURNAL)).isEqualTo(5);
+    assertThat(read.fingerprint()).isEqualTo(tree.namespace.fingerprint());
+  }
+
+  @Test
   void aNodeThatHasJustReturnedIsNotReleased() {
     ask(0, 1);
     tree.expire(NODE);
@@ -99,17 +126,19 @@ class HostAllowancesTest {
     assertThat(tree.namespace.inodes().delegations().holder(held)).isEqualTo(NODE);
   }
 
-  @Test
-  void aSnapshotHasTheAllowances() throws IOException {
-    ask(0, 1);
+  private Namespace fromSnapshot() throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (SnapshotWriter writer =
         new SnapshotWriter(new ReentrantReadWriteLock(), tree.namespace, 10)) {
       writer.writeTo(bytes);
     }
+    return SnapshotReader.read(new ByteArrayInputStream(bytes.toByteArray()));
+  }
 
-    Namespace read = SnapshotReader.read(new ByteArrayInputStream(bytes.toByteArray()));
-
+  @Test
+  void aSnapshotHasTheAllowances() throws IOException {
+    ask(0, 1);
+    Namespace read = fromSnapshot();
     assertThat(left(read)).isEqualTo(70);
     assertThat(read.fingerprint()).isEqualTo(tree.namespace.fingerprint());
   }
