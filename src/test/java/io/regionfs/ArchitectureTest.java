@@ -66,7 +66,7 @@ class ArchitectureTest {
           Map.entry("rpc", Set.of("auth", "proto", "posix", "model")),
           Map.entry("verbs", Set.of("auth", "posix", "model")),
           Map.entry("meta", Set.of("rpc", "proto", "model")),
-          Map.entry("metaserver", Set.of("auth", "meta", "rpc", "proto", "model")),
+          Map.entry("metaserver", Set.of("auth", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("delegation", Set.of("metaserver", "meta", "proto", "model")),
           Map.entry("placement", Set.of("meta", "model")),
           Map.entry("data", Set.of("placement", "verbs", "meta", "rpc", "proto", "posix", "model")),

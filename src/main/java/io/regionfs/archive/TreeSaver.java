@@ -147,6 +147,9 @@ public final class TreeSaver implements AutoCloseable {
 
   private static byte[] first(SavedFile file) throws SystemCallException {
     List<Segment> segments = file.described().segments();
+    if (segments.isEmpty() && file.descriptor() >= 0) {
+      byte[] unused = file.read(0, 1); // a file that was lost while it was written looks empty
+    }
     return segments.isEmpty()
         ? new byte[0]
         : file.read(

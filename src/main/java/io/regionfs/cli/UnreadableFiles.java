@@ -47,7 +47,7 @@ final class UnreadableFiles {
   }
 
   void consider(TreeWalk.Found found) {
-    if (found.entry().isFile() && found.entry().mayHaveBytes()) {
+    if (found.entry().isFile() && found.entry().home() != NodeId.NONE.value()) {
       waiting.add(found);
       if (waiting.size() == TOGETHER) {
         finish();
@@ -76,9 +76,10 @@ final class UnreadableFiles {
     for (TreeWalk.Found file : waiting) {
       for (ReplicaSet part : file.entry().hosts().parts()) {
         for (NodeId host : hosts.apply(file.entry(), part)) {
-          byHost
-              .computeIfAbsent((long) host.value(), key -> new ArrayList<>())
-              .add(file.entry().inode());
+          List<Long> inodes = byHost.computeIfAbsent((long) host.value(), key -> new ArrayList<>());
+          if (file.entry().mayHaveBytes()) { // an empty file cannot be lost, but its host be away
+            inodes.add(file.entry().inode());
+          }
         }
       }
     }
@@ -105,7 +106,7 @@ final class UnreadableFiles {
     FileMessages.Entry file = found.entry();
     Function<NodeId, Bytes> bytes = host -> bytes(file, host, lostAt);
     FileHealth.Verdict ofBytes = FileHealth.of(file.hostsOfBytes(), bytes);
-    boolean whole = ofBytes.health().isReadable();
+    boolean whole = !file.mayHaveBytes() || ofBytes.health().isReadable();
     FileHealth.Verdict verdict = whole ? FileHealth.of(file.hosts(), bytes) : ofBytes;
     if (!verdict.health().isReadable()) {
       each.accept(

@@ -663,7 +663,7 @@ final class CommandSender implements AutoCloseable {
       throw new FsException(Errno.ENOTCONN, "this node ends");
     }
     if (refusal != null) {
-      throw new FsException(refusal.errno(), String.valueOf(refusal.getMessage()), refusal);
+      throw new FsException(refusal.errno(), refusal.detail(), refusal);
     }
     long waited = System.nanoTime() - start;
     long left = patience == null ? Long.MAX_VALUE : patience.toNanos() - waited;

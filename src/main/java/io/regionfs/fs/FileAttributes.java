@@ -22,7 +22,8 @@ import org.slf4j.LoggerFactory;
 /**
  * The attributes that stat(2) shows. They come from the metadata service. While a file is being
  * written, its size and times come from its home. If the home is lost, the values that were
- * committed last are shown. If the home is only unreachable, the caller waits for it.
+ * committed last are shown ({@link FileSystem#isSizeOutdated}). If the home is only unreachable,
+ * the caller waits for it.
  *
  * <p>A new modification time is set at the home first, then at the service. The end of each write
  * session commits the home's value, so this value must never be older than the service's.
@@ -47,7 +48,9 @@ final class FileAttributes {
    * replaced by the home's values.
    */
   Attributes merged(Attributes committed) {
-    Attributes merged = atHome(committed);
+    Attributes current = atHome(committed);
+    Attributes merged = current != null ? current : committed;
+    inodes.sizeOutdated(committed.inode(), current == null);
     InodePages pages = inodes.pages(committed.inode());
     if (pages != null) {
       pages.sizeTold(merged.size());
@@ -55,7 +58,8 @@ final class FileAttributes {
     return inodes.withAccessTime(merged);
   }
 
-  private Attributes atHome(Attributes committed) {
+  /** Null if only a lost home knew the size. */
+  private @Nullable Attributes atHome(Attributes committed) {
     if (committed.type() != FileType.FILE || !committed.atHome()) {
       return committed;
     }
@@ -63,12 +67,12 @@ final class FileAttributes {
       return committed.with(statAtHome(committed));
     } catch (FsException e) {
       acceptLoss(committed, e);
-      return committed.layout().hasSeveralParts() ? withSizeOfHome(committed) : committed;
+      return committed.layout().hasSeveralParts() ? withSizeOfHome(committed) : null;
     }
   }
 
   /** Another part may be the lost one. Its memory is unknown then, but the size is not. */
-  private Attributes withSizeOfHome(Attributes committed) {
+  private @Nullable Attributes withSizeOfHome(Attributes committed) {
     try {
       RegionStat home = regions.stat(committed.inode(), committed.home());
       return committed.with(
@@ -79,7 +83,7 @@ final class FileAttributes {
               home.ctime()));
     } catch (FsException e) {
       acceptLoss(committed, e);
-      return committed;
+      return null;
     }
   }
 

@@ -162,6 +162,15 @@ public interface FileSystem {
   long leasedNanos(InodeId inode);
 
   /**
+   * Whether the attributes that an open file had last show an earlier size, because its home is
+   * lost. They let the file be listed and removed, but no read may end at that size. Such a file
+   * has no lease.
+   */
+  default boolean isSizeOutdated(InodeId file) {
+    return false;
+  }
+
+  /**
    * Runs a request of a program. Meanwhile, this thread changes names and attributes only as the
    * program may do it. Otherwise the changes are those of the filesystem itself.
    */

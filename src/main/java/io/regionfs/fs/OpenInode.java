@@ -16,6 +16,7 @@ import io.regionfs.model.InodeId;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,6 +39,8 @@ final class OpenInode {
 
   /** Guarded by the lock, too, except for the methods that need none. */
   private final OpenRegion region;
+
+  private volatile boolean sizeOutdated;
 
   private final PrivilegeRemoval privileges;
   private final AccessTime accessTime;
@@ -151,6 +154,15 @@ final class OpenInode {
       }
       count(false);
       return true;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  boolean isOpen() {
+    lock.lock();
+    try {
+      return opens > 0;
     } finally {
       lock.unlock();
     }
@@ -429,7 +441,7 @@ final class OpenInode {
       region.refusedMemory();
     }
     if (failure.errno() != Errno.EIO) {
-      return failure;
+      return orStale(failure);
     }
     try {
       if (ended.test(id)) {
@@ -439,7 +451,27 @@ final class OpenInode {
     } catch (FsException e) {
       failure.addSuppressed(e);
     }
-    return failure;
+    return orStale(failure);
+  }
+
+  /**
+   * ESTALE if the service has said that the inode does not exist. This node may have been paused,
+   * and not know yet that its lease has run out.
+   */
+  FsException orStale(FsException failure) {
+    boolean removed =
+        Stream.concat(Stream.of(failure), Stream.of(failure.getSuppressed()))
+            .anyMatch(one -> one instanceof FsException e && e.errno() == Errno.ENOENT);
+    return removed ? region.lostFailure() : failure;
+  }
+
+  /** Whether the size that stat(2) showed last may be an old one, because the home is lost. */
+  boolean isSizeOutdated() {
+    return sizeOutdated;
+  }
+
+  void sizeOutdated(boolean now) {
+    sizeOutdated = now;
   }
 
   /** The pages that the kernel keeps for mappings. */

@@ -149,6 +149,25 @@ final class OpenInodes implements AutoCloseable {
     return inode != null && inode.pin() ? new Hold(inode, false) : null;
   }
 
+  /** As {@link OpenInode#orStale}, if programs of this host use the file's bytes. */
+  FsException orStale(InodeId id, FsException failure) {
+    OpenInode inode = table.get(id);
+    return inode != null && inode.isAttached() && inode.isOpen() ? inode.orStale(failure) : failure;
+  }
+
+  /** As {@link OpenInode#isSizeOutdated}; false if this node does not have the file open. */
+  boolean isSizeOutdated(InodeId id) {
+    OpenInode inode = table.get(id);
+    return inode != null && inode.isSizeOutdated();
+  }
+
+  void sizeOutdated(InodeId id, boolean now) {
+    OpenInode inode = table.get(id);
+    if (inode != null) {
+      inode.sizeOutdated(now);
+    }
+  }
+
   /**
    * The file has ended with the process that exported it. Programs that have it open get ESTALE
    * from now on, and the kernel drops its pages.

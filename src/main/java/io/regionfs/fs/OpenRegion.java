@@ -134,10 +134,13 @@ final class OpenRegion {
       throw endedFailure();
     }
     if (lost) {
-      throw new FsException(
-          Errno.ESTALE,
-          "inode " + id + " was removed or sealed while this node's lease had run out");
+      throw lostFailure();
     }
+  }
+
+  FsException lostFailure() {
+    return new FsException(
+        Errno.ESTALE, "inode " + id + " was removed or sealed while this node's lease had run out");
   }
 
   FsException endedFailure() {

@@ -178,7 +178,11 @@ final class RegionFile implements OpenFile {
   @Override
   public void kill(Kill privileges) {
     if (flags.write()) {
-      hold.inode().privileges().kill(privileges);
+      try {
+        hold.inode().privileges().kill(privileges);
+      } catch (FsException e) {
+        throw hold.inode().orStale(e);
+      }
     }
   }
 

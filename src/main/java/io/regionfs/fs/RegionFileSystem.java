@@ -115,7 +115,16 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public Attributes attributes(InodeId inode) {
-    return directories.orRemoved(inode, () -> attributes.merged(metadata.attributes(inode)));
+    try {
+      return directories.orRemoved(inode, () -> attributes.merged(metadata.attributes(inode)));
+    } catch (FsException e) {
+      throw inodes.orStale(inode, e);
+    }
+  }
+
+  @Override
+  public boolean isSizeOutdated(InodeId file) {
+    return inodes.isSizeOutdated(file);
   }
 
   @Override
@@ -133,7 +142,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     try {
       return directories.told(attributes.change(inode, change));
     } catch (FsException e) {
-      return directories.change(inode, change, e);
+      return directories.change(inode, change, inodes.orStale(inode, e));
     } finally {
       if (change.mode() != null) {
         inodes.recalled(inode); // may have got privileges
@@ -485,7 +494,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   /** The service gives no lease on a file that another node has open for writing. */
   @Override
   public long leasedNanos(InodeId inode) {
-    return metadata.leasedNanos(inode);
+    return isSizeOutdated(inode) ? 0 : metadata.leasedNanos(inode);
   }
 
   @Override

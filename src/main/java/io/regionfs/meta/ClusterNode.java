@@ -29,36 +29,6 @@ public record ClusterNode(
     String version,
     boolean knowsLayouts) {
 
-  /** A node of this release. */
-  public ClusterNode(
-      NodeId id,
-      String name,
-      InetSocketAddress rpc,
-      InetSocketAddress data,
-      boolean alive,
-      long capacityBytes,
-      long usedBytes,
-      long regions,
-      String fabric,
-      boolean readOnly,
-      boolean program,
-      String version) {
-    this(
-        id,
-        name,
-        rpc,
-        data,
-        alive,
-        capacityBytes,
-        usedBytes,
-        regions,
-        fabric,
-        readOnly,
-        program,
-        version,
-        true);
-  }
-
   /**
    * Whether a file can have its home there, or a copy, and use this many bytes more than now. The
    * last sixteenth of the memory is for the files that are there already.

@@ -234,7 +234,8 @@ final class FileBytes {
   }
 
   long size() {
-    return fileSystem.attributes(inode).size();
+    long size = fileSystem.attributes(inode).size();
+    return fileSystem.isSizeOutdated(inode) ? file.stat().size() : size;
   }
 
   void truncate(long size) {

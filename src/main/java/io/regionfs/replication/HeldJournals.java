@@ -184,7 +184,7 @@ public final class HeldJournals implements AutoCloseable {
   }
 
   private boolean hasRoom() {
-    return memory.hasRoom() && memory.offeredBytes() - memory.usedBytes() >= HEADROOM_BYTES;
+    return memory.hasRoom() && memory.freeBytes() >= HEADROOM_BYTES;
   }
 
   // ---- in the background

@@ -82,7 +82,8 @@ record LayoutSteps(FileHomes homes) {
     try {
       return homes.changeLayout(inode, next, false).layout();
     } catch (FsException e) {
-      Layout now = isOutcomeUnknown(e) ? outcome(inode) : expected;
+      // ENOTCONN: this node is ending, perhaps after the command has left.
+      Layout now = e.isOutcomeUnknown() || e.errno() == Errno.ENOTCONN ? outcome(inode) : expected;
       if (isPrimaryIn(now)) {
         throw e;
       }
@@ -95,13 +96,6 @@ record LayoutSteps(FileHomes homes) {
     private Undecided(FsException cause) {
       super(cause.errno(), cause.detail(), cause);
     }
-  }
-
-  private static boolean isOutcomeUnknown(FsException failure) {
-    return switch (failure.errno()) {
-      case EINTR, ETIMEDOUT, EIO, ENOTCONN -> true;
-      default -> false;
-    };
   }
 
   private Layout outcome(InodeId inode) {

@@ -13,6 +13,6 @@ public final class Refusal {
   }
 
   public static Reply of(FsException failure) {
-    return of(failure.errno(), String.valueOf(failure.getMessage()));
+    return of(failure.errno(), failure.detail());
   }
 }

@@ -118,6 +118,13 @@ class UnreadableFilesTest {
   }
 
   @Test
+  void anEmptyFileOfAHostThatIsAwayIsWholeButCannotGrow() {
+    file("empty", 0, false, DOWN);
+    files.finish();
+    assertThat(found).containsExactly("empty: whole, AWAY c");
+  }
+
+  @Test
   void aFileThatWasOpenForWritingIsListedWhateverItsSize() {
     file("empty", 0, false, EMPTIED);
     file("being written", 0, true, EMPTIED);

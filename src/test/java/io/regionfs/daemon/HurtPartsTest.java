@@ -5,6 +5,7 @@ import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.admin.FileMessages;
 import io.regionfs.daemon.InProcessCluster.Host;
@@ -83,6 +84,29 @@ class HurtPartsTest {
     assertThat(first.get(0).onePart()).isTrue();
     assertThat(first.get(first.size() - 1).size()).isEqualTo(2 * STRIPE);
     assertThat(other.get(other.size() - 1).size()).isEqualTo(STRIPE + 5);
+  }
+
+  @Test
+  void theSizeOfAFileWhoseHomeIsLostWhileItIsWrittenHasNoLease() throws Exception {
+    file.descriptors.put(second, second.files().open(file.inode, O_RDWR, CALLER));
+    file.write(second, 3, new byte[1], false);
+    assertThat(second.files().attributes(file.inode).size()).isEqualTo(4);
+    assertThat(second.files().isSizeOutdated(file.inode)).isFalse();
+    home.stop();
+    home.loseMemory();
+    home.start();
+    assertThat(second.files().attributes(file.inode).size()).isEqualTo(3);
+    assertThat(second.files().isSizeOutdated(file.inode)).isTrue();
+    assertThat(second.files().leasedNanos(file.inode)).isZero();
+  }
+
+  @Test
+  void aRefusalOfAnotherHostNamesItsErrorOnce() {
+    assertThatThrownBy(
+            () ->
+                file.use(second, O_RDWR, open -> open.allocate(FallocateMode.ALLOCATE, 0, 1 << 30)))
+        .hasMessageStartingWith("ENOSPC: ")
+        .hasMessageNotContaining("ENOSPC: ENOSPC");
   }
 
   @Test

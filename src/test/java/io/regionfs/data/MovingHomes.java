@@ -372,7 +372,8 @@ final class MovingHomes implements AutoCloseable {
         "soft (test)",
         false,
         false,
-        "");
+        "",
+        true);
   }
 
   /** The regions as programs of a home see them. */

@@ -86,7 +86,8 @@ public final class RemoteHost implements AutoCloseable {
             "soft (test)",
             false,
             false,
-            "");
+            "",
+            true);
   }
 
   /** As if its process ended; its memory directory stays. */
@@ -153,7 +154,8 @@ public final class RemoteHost implements AutoCloseable {
                   now.fabric(),
                   false,
                   false,
-                  "");
+                  "",
+                  true);
             });
   }
 

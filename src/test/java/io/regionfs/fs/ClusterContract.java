@@ -289,6 +289,19 @@ abstract class ClusterContract extends FileSystemContract {
   }
 
   @Test
+  void aFileThatWasRemovedDuringAPauseIsStaleBeforeTheNodeKnowsOfThePause() {
+    InodeId gone = one().make("gone", "text");
+    try (OpenFile file = two().open(gone, O_RDWR)) {
+      two().append(file, "!");
+      expire(2);
+      one().unlink("gone");
+      assertThat(refusal(() -> node(2).attributes(gone))).contains(Errno.ESTALE);
+      assertThat(refusal(() -> node(2).setAttributes(gone, Files.size(0)))).contains(Errno.ESTALE);
+      node(2).reopenAll();
+    }
+  }
+
+  @Test
   void closingANodeSettlesWhatItHadOpen() {
     InodeId inode = one().make("a", "text");
     OpenFile left = two().open(inode, O_RDWR);

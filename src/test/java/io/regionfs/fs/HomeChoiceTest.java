@@ -58,7 +58,8 @@ class HomeChoiceTest {
             fabric,
             readOnly,
             false,
-            ""));
+            "",
+            true));
   }
 
   @Test

@@ -28,7 +28,8 @@ class PlacerTest {
         "soft",
         false,
         false,
-        "");
+        "",
+        true);
   }
 
   private static NodeId id(int value) {

@@ -1,10 +1,11 @@
 package io.regionfs.daemon.state;
 
+import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.Processes;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,16 +65,15 @@ public record LongWork(long pid, long start, boolean failed, String text) {
   private static void write(Path stateDirectory, boolean failed, String text) {
     long pid = ProcessHandle.current().pid();
     Path file = stateDirectory.resolve(FILE);
-    Path unfinished = stateDirectory.resolve(FILE + ".new");
+    String lines =
+        String.join(
+            "\n",
+            Long.toString(pid),
+            Long.toString(Processes.startOf(pid)),
+            Boolean.toString(failed),
+            text.replaceAll("\\s+", " ") + "\n");
     try {
-      Files.write(
-          unfinished,
-          List.of(
-              Long.toString(pid),
-              Long.toString(Processes.startOf(pid)),
-              Boolean.toString(failed),
-              text.replaceAll("\\s+", " ")));
-      Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
+      DurableFiles.replace(file, lines.getBytes(StandardCharsets.UTF_8), false);
     } catch (IOException e) {
       LOG.warn("Commands do not see that this process is busy: {}", e.getMessage());
     }

@@ -131,10 +131,6 @@ public final class PageCache {
         if (leased != null && !fileSystem.isCacheable(leased)) {
           return;
         }
-        if (leased != null && leased.atHome()) {
-          // If the home has lost the file, the size is an old one, and reads would just end there.
-          var unused = file.stat();
-        }
       } catch (FsException e) {
         if (e.errno() == Errno.EINTR) {
           throw e;

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.raft;
 
+import io.regionfs.posix.DurableFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

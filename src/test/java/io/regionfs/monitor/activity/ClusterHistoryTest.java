@@ -33,7 +33,8 @@ class ClusterHistoryTest {
             "",
             false,
             false,
-            "");
+            "",
+            true);
     if (agesMillis.length == 0) {
       return new ClusterActivity.Host(node, null, "");
     }

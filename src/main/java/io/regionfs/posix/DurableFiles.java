@@ -1,4 +1,4 @@
-package io.regionfs.metaserver.raft;
+package io.regionfs.posix;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,13 +12,13 @@ import java.nio.file.StandardOpenOption;
  * Replaces files atomically: a file has either its old or its new content, even if the process is
  * killed meanwhile.
  */
-final class DurableFiles {
+public final class DurableFiles {
   private DurableFiles() {}
 
   /**
    * @param fsync whether to return only when the new content would survive a power failure
    */
-  static void replace(Path file, byte[] content, boolean fsync) throws IOException {
+  public static void replace(Path file, byte[] content, boolean fsync) throws IOException {
     Path fresh = file.resolveSibling(file.getFileName() + ".new");
     try (FileChannel out =
         FileChannel.open(
