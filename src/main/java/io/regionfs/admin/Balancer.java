@@ -29,21 +29,13 @@ public final class Balancer {
    * Returns when all moves have ended.
    *
    * @param tree the whole filesystem
-   * @param out where the result is printed
-   * @param err where failures are printed, and the progress if it is a terminal
-   * @throws CommandException if a move has failed
+   * @param err shows the progress, if it is a terminal
    */
-  public static void run(TreeWalk tree, PrintWriter out, PrintWriter err) {
+  public static MoveOutcome run(TreeWalk tree, PrintWriter err) {
     Balancer balancer = new Balancer(tree.node().ask(ControlCommand.HOSTS).hosts());
     FileMover mover = new FileMover(tree.node(), err);
     tree.forEach(found -> balancer.consider(found, mover));
-    mover.finish();
-    mover.printFailures();
-    out.println(FileMover.summary(mover.files(), mover.bytes()) + " moved");
-    out.flush();
-    if (mover.failed() > 0) {
-      throw new CommandException(mover.failed() + " files stay where they are");
-    }
+    return mover.finish();
   }
 
   private void consider(TreeWalk.Found found, FileMover mover) {

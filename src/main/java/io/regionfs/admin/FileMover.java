@@ -1,5 +1,7 @@
 package io.regionfs.admin;
 
+import io.regionfs.admin.MoveOutcome.Failure;
+import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.Processes;
 import java.io.PrintWriter;
@@ -29,9 +31,6 @@ public final class FileMover {
   private long bytes;
   private long copiesLeft;
   private long partlyMoved;
-
-  /** A file that did not move. */
-  record Failure(String path, long inode, String cause) {}
 
   /** A file on its way. */
   private static final class Move {
@@ -68,7 +67,7 @@ public final class FileMover {
   }
 
   /**
-   * @param err where failures are printed, and the progress if it is a terminal
+   * @param err shows the progress, if it is a terminal
    */
   public FileMover(ControlClient node, PrintWriter err) {
     this.node = node;
@@ -103,13 +102,8 @@ public final class FileMover {
     }
   }
 
-  /** Describes an amount of files for people. */
-  public static String summary(long files, long bytes) {
-    return files + (files == 1 ? " file" : " files") + " with " + Sizes.format(bytes);
-  }
-
   /** Returns when all files have moved or failed. */
-  public void finish() {
+  public MoveOutcome finish() {
     while (!moves.isEmpty()) {
       step();
     }
@@ -117,37 +111,7 @@ public final class FileMover {
       err.print("\r\033[K");
       err.flush();
     }
-  }
-
-  public long files() {
-    return files;
-  }
-
-  public long bytes() {
-    return bytes;
-  }
-
-  /** How many of the {@link #files} have several parts, of which one has moved. */
-  public long partlyMoved() {
-    return partlyMoved;
-  }
-
-  /** How many copies stay, because no other host can take them. */
-  long copiesLeft() {
-    return copiesLeft;
-  }
-
-  public long failed() {
-    return failures.size();
-  }
-
-  List<Failure> failures() {
-    return failures;
-  }
-
-  public void printFailures() {
-    failures.forEach(failure -> err.println(failure.path + ": " + failure.cause));
-    err.flush();
+    return new MoveOutcome(files, bytes, partlyMoved, copiesLeft, List.copyOf(failures));
   }
 
   private void step() {
@@ -208,7 +172,7 @@ public final class FileMover {
     if (shows && System.nanoTime() - shownAt > TimeUnit.MILLISECONDS.toNanos(SHOWN_MILLIS)) {
       shownAt = System.nanoTime();
       long copied = bytes + moves.stream().mapToLong(move -> move.copied).sum();
-      err.print("\r\033[K" + files + " files moved, " + Sizes.format(copied));
+      err.print("\r\033[K" + Counts.files(files) + " moved, " + Sizes.format(copied));
       err.flush();
     }
   }

@@ -1,5 +1,6 @@
 package io.regionfs.admin;
 
+import io.regionfs.model.Counts;
 import java.io.PrintWriter;
 import java.util.HashSet;
 import java.util.Set;
@@ -26,48 +27,47 @@ public record HostDrain(TreeWalk tree, String host) {
   }
 
   /**
-   * Returns when the host has no files any more.
+   * Returns when the host has no files any more, or when trying again does not help.
    *
-   * @param out where the result is printed
-   * @param err where failures are printed, and the progress if it is a terminal
-   * @throws CommandException if files are left
+   * @param err shows the progress, if it is a terminal
    */
-  public void run(PrintWriter out, PrintWriter err) {
-    long files = 0;
-    long bytes = 0;
-    FileMover mover;
+  public MoveOutcome run(PrintWriter err) {
+    MoveOutcome all = MoveOutcome.NONE;
+    MoveOutcome last;
     int round = 0;
     do {
-      mover = new FileMover(tree.node(), err);
-      moveAll(mover);
-      files += mover.files();
-      bytes += mover.bytes();
-    } while (++round < ROUNDS && (mover.files() > 0 || mayMoveLater(mover)));
-    mover.printFailures();
-    out.println(
-        FileMover.summary(files, bytes) + (files == 1 ? " has left " : " have left ") + host);
-    out.flush();
-    if (mover.copiesLeft() > 0) {
+      last = moveAll(new FileMover(tree.node(), err));
+      all = all.moved().plus(last);
+    } while (++round < ROUNDS && (last.files() > 0 || mayMoveLater(last)));
+    return all;
+  }
+
+  /** What has moved, for people. */
+  public String summary(MoveOutcome outcome) {
+    return outcome.summary() + (outcome.files() == 1 ? " has left " : " have left ") + host;
+  }
+
+  /**
+   * Tells the user what is still on the host.
+   *
+   * @throws CommandException if files are left
+   */
+  public void requireEmpty(MoveOutcome outcome, PrintWriter err) {
+    if (outcome.copiesLeft() > 0) {
       err.println(
-          mover.copiesLeft()
-              + (mover.copiesLeft() == 1 ? " copy stays" : " copies stay")
+          Counts.of(outcome.copiesLeft(), "copy stays", "copies stay")
               + ", because no other host can take another one: while "
               + host
               + " is away, these files have one copy fewer");
-      err.flush();
     }
-    if (mover.failed() > 0) {
-      throw new CommandException(
-          mover.failed()
-              + (mover.failed() == 1 ? " file is" : " files are")
-              + " still there: "
-              + (openness(mover).contains(true)
-                  ? "close them on " + host + ", then run this again"
-                  : "run this again"));
-    }
+    outcome.requireSuccess(
+        err,
+        openness(outcome).contains(true)
+            ? "close them on " + host + ", then run this again"
+            : "run this again");
   }
 
-  private void moveAll(FileMover mover) {
+  private MoveOutcome moveAll(FileMover mover) {
     MoveMessages.Draining draining =
         tree.node().ask(ControlCommand.DRAIN, new MoveMessages.Drain(host, true));
     long id = draining.id();
@@ -86,17 +86,17 @@ public record HostDrain(TreeWalk tree, String host) {
         mover.move("an open file without a name (inode " + inode + ")", inode, "", id);
       }
     }
-    mover.finish();
+    return mover.finish();
   }
 
   /**
    * Tells for files that did not move whether the kernel of their home uses them itself
    * (passthrough). Such a file stays until it is closed.
    */
-  private Set<Boolean> openness(FileMover mover) {
+  private Set<Boolean> openness(MoveOutcome outcome) {
     Set<Boolean> found = new HashSet<>();
     try {
-      for (FileMover.Failure file : mover.failures().stream().limit(EXAMINED).toList()) {
+      for (MoveOutcome.Failure file : outcome.failures().stream().limit(EXAMINED).toList()) {
         FileMessages.Description now =
             tree.node().ask(ControlCommand.REGION, new FileMessages.Describe(file.inode()));
         found.add(Boolean.TRUE.equals(now.passedThrough()));
@@ -108,8 +108,8 @@ public record HostDrain(TreeWalk tree, String host) {
   }
 
   /** Waits a little if there is a file for which that may help. */
-  private boolean mayMoveLater(FileMover mover) {
-    if (!openness(mover).contains(false)) {
+  private boolean mayMoveLater(MoveOutcome outcome) {
+    if (!openness(outcome).contains(false)) {
       return false;
     }
     try {

@@ -5,7 +5,9 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
@@ -37,6 +39,18 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
   public String root() {
     return new String(
         directory.toString().getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+  }
+
+  /** As {@link #forEach}, but a file with several names is found only once. */
+  public void forEachInode(Consumer<Found> each) {
+    Set<Long> linked = new HashSet<>();
+    forEach(
+        found -> {
+          FileMessages.Entry entry = found.entry();
+          if (entry.isDirectory() || entry.links() < 2 || linked.add(entry.inode())) {
+            each.accept(found);
+          }
+        });
   }
 
   public void forEach(Consumer<Found> each) {

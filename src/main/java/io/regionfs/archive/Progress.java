@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.LongAdder;
 /** What has been saved or loaded, and what could not be. Safe for use by many threads. */
 public final class Progress {
   private final LongAdder files = new LongAdder();
+  private final LongAdder inodes = new LongAdder();
   private final LongAdder bytes = new LongAdder();
   private final ConcurrentLinkedQueue<Problem> problems = new ConcurrentLinkedQueue<>();
 
@@ -28,8 +29,12 @@ public final class Progress {
   /** Why a file is missing, or is not as it was. */
   public record Problem(String file, String reason) {}
 
-  void file() {
+  /**
+   * @param counts false for a further name of a file, and for the top directory
+   */
+  void file(boolean counts) {
     files.increment();
+    inodes.add(counts ? 1 : 0);
   }
 
   void bytes(long more) {
@@ -61,6 +66,11 @@ public final class Progress {
   /** The number of files, directories and other names. */
   public long files() {
     return files.sum();
+  }
+
+  /** The number of inodes below the top directory, as a quota counts them. */
+  public long inodes() {
+    return inodes.sum();
   }
 
   /** The bytes of files, without holes. */

@@ -159,7 +159,7 @@ public final class TreeLoader implements AutoCloseable {
       make(file, names, old != null, files);
     }
     made.add(path);
-    progress.file();
+    progress.file(file.sameAs() == null);
   }
 
   private boolean mayReplace(String path) {
@@ -254,7 +254,7 @@ public final class TreeLoader implements AutoCloseable {
     }
     report(file, Attributes.place(placement.ofDirectory(file, names), parent, name));
     directories.put(path, file);
-    progress.file();
+    progress.file(!path.isEmpty());
   }
 
   /**

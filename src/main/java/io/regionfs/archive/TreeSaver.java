@@ -180,7 +180,7 @@ public final class TreeSaver implements AutoCloseable {
       } else if (!earlier.isEmpty()) {
         writer.begin(file.described().linkedTo(earlier));
         writer.end();
-        progress.file();
+        progress.file(false);
       }
     }
   }
@@ -203,7 +203,7 @@ public final class TreeSaver implements AutoCloseable {
     } else if (change != null) {
       progress.problem(name, change);
     }
-    progress.file();
+    progress.file(!name.isEmpty());
   }
 
   /** Marks a file that is not striped although its directory is. */

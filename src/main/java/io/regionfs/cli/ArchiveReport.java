@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
 import io.regionfs.archive.Progress;
+import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.Processes;
 import io.regionfs.threads.DaemonThreads;
@@ -50,7 +51,7 @@ final class ArchiveReport implements AutoCloseable {
 
   /** How much has been done. */
   String amount() {
-    return "%,d files, %s".formatted(progress.files(), Sizes.format(progress.bytes()));
+    return Counts.files(progress.inodes()) + ", " + Sizes.format(progress.bytes());
   }
 
   /**
@@ -65,6 +66,7 @@ final class ArchiveReport implements AutoCloseable {
     if (json) {
       Map<String, @Nullable Object> report = new LinkedHashMap<>();
       report.put("files", progress.files());
+      report.put("inodes", progress.inodes());
       report.put("bytes", progress.bytes());
       report.put("seconds", seconds());
       report.put("problems", problems.stream().map(ArchiveReport::describe).toList());
@@ -78,7 +80,7 @@ final class ArchiveReport implements AutoCloseable {
     if (!problems.isEmpty()) {
       long files = problems.stream().map(Progress.Problem::file).distinct().count();
       throw new CommandException(
-          files + " files are missing or not as they were: see the lines above");
+          Counts.of(files, "file is", "files are") + " missing or incomplete: see the lines above");
     }
   }
 

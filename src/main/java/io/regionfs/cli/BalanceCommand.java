@@ -1,12 +1,14 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.Balancer;
+import io.regionfs.admin.MoveOutcome;
+import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
@@ -23,6 +25,8 @@ final class BalanceCommand implements Callable<Integer> {
 
   @Spec private @Nullable CommandSpec spec;
 
+  @Mixin private final JsonOption json = new JsonOption();
+
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
@@ -32,8 +36,10 @@ final class BalanceCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     MountedPath root = MountedPath.ofDirectory(StatusCommand.chosen(directory).mountPoint());
-    CommandLine command = Objects.requireNonNull(spec).commandLine();
-    Balancer.run(root.tree(), command.getOut(), command.getErr());
+    PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
+    MoveOutcome outcome = Balancer.run(root.tree(), err);
+    json.print(outcome, out -> out.println(outcome.summary() + " moved"));
+    outcome.requireSuccess(err, "the lines above say why");
     return Main.DONE;
   }
 }

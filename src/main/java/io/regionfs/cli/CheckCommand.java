@@ -4,14 +4,17 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.model.Counts;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
@@ -29,6 +32,8 @@ final class CheckCommand implements Callable<Integer> {
 
   @Spec private @Nullable CommandSpec spec;
 
+  @Mixin private final JsonOption json = new JsonOption();
+
   @Parameters(
       paramLabel = "PATH",
       arity = "0..*",
@@ -36,7 +41,12 @@ final class CheckCommand implements Callable<Integer> {
   private List<Path> paths = List.of();
 
   private long files;
-  private long wrong;
+  private final List<Problem> problems = new ArrayList<>();
+
+  /** How many copies of a file are missing, and how many differed and are being made again. */
+  private record Problem(String path, long inode, long missing, long different) {}
+
+  private record Report(long files, List<Problem> problems) {}
 
   @Override
   public Integer call() {
@@ -44,15 +54,17 @@ final class CheckCommand implements Callable<Integer> {
       check(MountedPath.ofDirectory(null));
     }
     paths.forEach(path -> check(MountedPath.of(path)));
-    PrintWriter out = out();
-    out.println(
-        files
-            + (files == 1 ? " file with copies" : " files with copies")
-            + (wrong == 0 ? ": all copies are there and equal" : ""));
-    out.flush();
-    if (wrong > 0) {
+    json.print(
+        new Report(files, problems),
+        out ->
+            out.println(
+                Counts.files(files)
+                    + " with copies"
+                    + (problems.isEmpty() ? ": all copies are there and equal" : "")));
+    if (!problems.isEmpty()) {
       throw new CommandException(
-          wrong + (wrong == 1 ? " file has" : " files have") + " missing or different copies");
+          Counts.of(problems.size(), "file has", "files have")
+              + " missing or different copies: 'regionfs status' shows the repair");
     }
     return Main.DONE;
   }
@@ -64,7 +76,7 @@ final class CheckCommand implements Callable<Integer> {
   private void check(MountedPath path) {
     if (Files.isDirectory(path.path())) {
       path.tree()
-          .forEach(
+          .forEachInode(
               found -> {
                 FileMessages.Entry file = found.entry();
                 if (file.isFile() && file.replicas() > 1 && file.mayHaveBytes()) {
@@ -88,8 +100,11 @@ final class CheckCommand implements Callable<Integer> {
       different += answer.different();
     } while (on != 0);
     files++;
-    if (missing > 0 || different > 0) {
-      wrong++;
+    if (missing == 0 && different == 0) {
+      return;
+    }
+    problems.add(new Problem(path, inode, missing, different));
+    if (!json.wanted()) {
       out()
           .println(
               path

@@ -1,6 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.HostDrain;
+import io.regionfs.admin.MoveOutcome;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -8,6 +9,7 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -24,6 +26,8 @@ import picocli.CommandLine.Spec;
     })
 final class DrainCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
+
+  @Mixin private final JsonOption json = new JsonOption();
 
   @Option(names = "--undo", description = "Let the host take files again. Moves none back.")
   private boolean undo;
@@ -43,13 +47,14 @@ final class DrainCommand implements Callable<Integer> {
     RunningMounts.Entry node = StatusCommand.chosen(directory);
     host = HostNames.of(host, node);
     HostDrain drain = new HostDrain(new MountedPath(node, node.mountPoint()).tree(), host);
-    PrintWriter out = Objects.requireNonNull(spec).commandLine().getOut();
     if (undo) {
       drain.undo();
-      out.println(host + " takes files again");
-      out.flush();
+      json.print(MoveOutcome.NONE, out -> out.println(host + " takes files again"));
     } else {
-      drain.run(out, spec.commandLine().getErr());
+      PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
+      MoveOutcome outcome = drain.run(err);
+      json.print(outcome, out -> out.println(drain.summary(outcome)));
+      drain.requireEmpty(outcome, err);
     }
     return Main.DONE;
   }

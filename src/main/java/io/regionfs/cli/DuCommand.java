@@ -1,10 +1,13 @@
 package io.regionfs.cli;
 
+import static io.regionfs.cli.Table.number;
+import static io.regionfs.cli.Table.text;
+
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.HostMessages;
-import io.regionfs.admin.Json;
 import io.regionfs.admin.TreeWalk;
+import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.Users;
 import java.io.PrintWriter;
@@ -12,18 +15,17 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** Shows who uses how much memory. */
 @Command(
@@ -41,8 +43,6 @@ final class DuCommand implements Callable<Integer> {
     DIRECTORY
   }
 
-  @Spec private @Nullable CommandSpec spec;
-
   @Option(
       names = "--by",
       paramLabel = "user|host|directory",
@@ -51,8 +51,7 @@ final class DuCommand implements Callable<Integer> {
               + " Default: directory.")
   private Subject by = Subject.DIRECTORY;
 
-  @Option(names = "--json", description = "Print one JSON object.")
-  private boolean json;
+  @Mixin private final JsonOption json = new JsonOption();
 
   @Parameters(
       paramLabel = "DIR",
@@ -60,11 +59,17 @@ final class DuCommand implements Callable<Integer> {
       description = "What to add up. Default: the only mount.")
   private @Nullable Path directory;
 
-  private record Use(long files, long bytes) {
+  /**
+   * @param inodes what the table shows as files, and a quota counts
+   * @param files without directories
+   */
+  private record Use(String name, long bytes, long files, long inodes) {
     Use plus(Use other) {
-      return new Use(files + other.files, bytes + other.bytes);
+      return new Use(name, bytes + other.bytes, files + other.files, inodes + other.inodes);
     }
   }
+
+  private record Report(List<Use> uses) {}
 
   @Override
   public Integer call() {
@@ -72,20 +77,21 @@ final class DuCommand implements Callable<Integer> {
     Map<Long, String> hosts = by == Subject.HOST ? hosts(root) : Map.of();
     int prefix = root.tree().root().length() + 1;
     Map<String, Use> uses = new HashMap<>();
-    Set<Long> linked = new HashSet<>();
     root.tree()
-        .forEach(
+        .forEachInode(
             found -> {
               FileMessages.Entry entry = found.entry();
-              if (!entry.isDirectory() && (entry.links() < 2 || linked.add(entry.inode()))) {
-                uses.merge(subject(found, prefix, hosts), new Use(1, entry.bytes()), Use::plus);
-              }
+              String name = subject(found, prefix, hosts);
+              uses.merge(
+                  name,
+                  entry.isDirectory() ? new Use(name, 0, 0, 1) : new Use(name, entry.bytes(), 1, 1),
+                  Use::plus);
             });
-    if (spec != null) {
-      PrintWriter out = spec.commandLine().getOut();
-      print(uses, out);
-      out.flush();
-    }
+    List<Use> sorted =
+        uses.values().stream()
+            .sorted(Comparator.comparingLong((Use use) -> -use.bytes).thenComparing(Use::name))
+            .toList();
+    json.print(new Report(sorted), out -> print(sorted, out));
     return Main.DONE;
   }
 
@@ -113,30 +119,12 @@ final class DuCommand implements Callable<Integer> {
     };
   }
 
-  private void print(Map<String, Use> uses, PrintWriter out) {
-    List<Map.Entry<String, Use>> sorted =
-        uses.entrySet().stream()
-            .sorted(
-                Comparator.comparingLong((Map.Entry<String, Use> one) -> -one.getValue().bytes)
-                    .thenComparing(Map.Entry::getKey))
-            .toList();
-    if (json) {
-      List<Map<String, Object>> list =
-          sorted.stream()
-              .map(
-                  one ->
-                      Map.<String, Object>of(
-                          "name", one.getKey(),
-                          "bytes", one.getValue().bytes,
-                          "files", one.getValue().files))
-              .toList();
-      out.println(Json.write(Map.of("uses", list)));
-      return;
-    }
-    out.printf("%10s %10s%n", "memory", "files");
-    for (Map.Entry<String, Use> one : sorted) {
-      Use use = one.getValue();
-      out.printf("%10s %10d  %s%n", Sizes.format(use.bytes), use.files, one.getKey());
-    }
+  private void print(List<Use> uses, PrintWriter out) {
+    Table table =
+        new Table(number("memory"), number("files"), text(by.name().toLowerCase(Locale.ROOT)));
+    Use total = uses.stream().reduce(new Use("(total)", 0, 0, 0), Use::plus);
+    Stream.concat(uses.stream(), Stream.of(total))
+        .forEach(use -> table.row(Sizes.format(use.bytes), Counts.format(use.inodes), use.name));
+    table.lines(Screen.ofOutput()).forEach(out::println);
   }
 }

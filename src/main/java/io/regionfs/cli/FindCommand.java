@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.TreeWalk;
+import io.regionfs.model.Counts;
 import io.regionfs.model.FileHealth;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.TerminalText;
@@ -14,11 +15,14 @@ import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -42,6 +46,8 @@ import picocli.CommandLine.Spec;
 final class FindCommand implements Callable<Integer> {
 
   @Spec private @Nullable CommandSpec spec;
+
+  @Mixin private final JsonOption json = new JsonOption();
 
   @Option(names = "--lost", description = "Files that their host does not have any more.")
   private boolean lost;
@@ -72,10 +78,24 @@ final class FindCommand implements Callable<Integer> {
 
   private int wholeNotListed;
 
+  private final List<Listed> listed = new ArrayList<>();
+
+  /**
+   * @param health away or lost
+   * @param host the host that is away; null if the file is lost
+   */
+  private record Listed(
+      String path, long inode, String health, @Nullable String host, boolean emptyPart) {}
+
+  private record Report(List<Listed> files) {}
+
   @Override
   public Integer call() throws IOException {
     if (!lost && !away && !emptyPart && spec != null) {
       throw new ParameterException(spec.commandLine(), "say what to find: --lost or --away");
+    }
+    if (nul && json.wanted() && spec != null) {
+      throw new ParameterException(spec.commandLine(), "give -0 or --json, not both");
     }
     MountedPath root = MountedPath.ofDirectory(directory);
     // Names are bytes, so a pipe gets them as they are.
@@ -86,6 +106,7 @@ final class FindCommand implements Callable<Integer> {
               one -> found(one, out));
       root.tree().forEach(files::consider);
       files.finish();
+      json.print(new Report(listed), unused -> {}); // without --json the paths are printed already
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }
@@ -93,10 +114,10 @@ final class FindCommand implements Callable<Integer> {
       PrintWriter err = spec.commandLine().getErr();
       notListed.forEach(
           (host, files) ->
-              err.println(host + " is away with " + files + " files: --away lists them"));
+              err.println(host + " is away with " + Counts.files(files) + ": see --away"));
       if (wholeNotListed > 0) {
         err.println(
-            (wholeNotListed == 1 ? "1 whole file has" : wholeNotListed + " whole files have")
+            Counts.of(wholeNotListed, "whole file has", "whole files have")
                 + " an empty part that is lost or away: see --empty-part");
       }
       err.flush();
@@ -107,7 +128,18 @@ final class FindCommand implements Callable<Integer> {
   private void found(UnreadableFiles.Unreadable one, OutputStream out) {
     boolean isLost = one.health() == FileHealth.LOST;
     if (one.whole() ? emptyPart : (isLost ? lost : away)) {
-      print(one.file(), out);
+      if (json.wanted()) {
+        TreeWalk.Found file = one.file();
+        listed.add(
+            new Listed(
+                file.shownPath(),
+                file.entry().inode(),
+                isLost ? "lost" : "away",
+                isLost ? null : one.host(),
+                one.whole()));
+      } else {
+        print(one.file(), out);
+      }
     } else if (one.whole()) {
       wholeNotListed++;
     } else if (!isLost) {

@@ -8,9 +8,11 @@ import io.regionfs.proto.Administration;
 import io.regionfs.proto.ReplicaAddress;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -29,15 +31,19 @@ final class MetaAddCommand implements Callable<Integer> {
   @Mixin private final ReplicaAccess access = new ReplicaAccess();
 
   @Parameters(
+      index = "0",
       paramLabel = "ID=IP:PORT",
       description = "The new replica's number, not used before, and where it answers calls.")
   private String replica = "";
+
+  @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
+  private @Nullable Path directory;
 
   @Override
   public Integer call() throws IOException, InterruptedException {
     Map.Entry<Integer, InetSocketAddress> added =
         access.parsed(() -> ReplicaAddresses.entry(replica));
-    return access.use(null, replicas -> add(replicas, added.getKey(), added.getValue()));
+    return access.use(directory, replicas -> add(replicas, added.getKey(), added.getValue()));
   }
 
   private int add(ReplicaCalls replicas, int id, InetSocketAddress address)

@@ -228,8 +228,8 @@ final class MetaCommand implements Callable<Integer> {
           leaseReads,
           !withoutFsync,
           UserInput.size(minFree, () -> Capacities.filesystem(state)),
-          metrics == null ? null : withPort(metrics),
-          page == null ? null : withPort(page),
+          metrics == null ? null : Addresses.http(metrics),
+          page == null ? null : Addresses.http(page),
           fabric.request(),
           fabric.secretFile());
     } catch (IllegalArgumentException e) {
@@ -246,13 +246,5 @@ final class MetaCommand implements Callable<Integer> {
     return address.getPort() != 0
         ? address
         : new InetSocketAddress(address.getAddress(), Addresses.DEFAULT_PORT);
-  }
-
-  static InetSocketAddress withPort(String text) {
-    InetSocketAddress address = Addresses.listen(text);
-    if (address.getPort() == 0) {
-      throw new IllegalArgumentException("'" + text + "' is not IP:PORT");
-    }
-    return address;
   }
 }

@@ -5,8 +5,10 @@ import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.UserInput;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -25,12 +27,18 @@ import picocli.CommandLine.Parameters;
 final class MetaReleaseCommand implements Callable<Integer> {
   @Mixin private final ReplicaAccess access = new ReplicaAccess();
 
-  @Parameters(paramLabel = "NODE", description = "The name of the host's node, as in 'status'.")
+  @Parameters(
+      index = "0",
+      paramLabel = "NODE",
+      description = "The name of the host's node, as in 'status'.")
   private String name = "";
+
+  @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
+  private @Nullable Path directory;
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    return access.useMetadata(this::release);
+    return access.useMetadata(directory, this::release);
   }
 
   private int release(MetadataClient metadata) {

@@ -6,9 +6,11 @@ import io.regionfs.daemon.meta.ReplicaAddresses;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.ReplicaAddress;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -25,13 +27,16 @@ import picocli.CommandLine.Parameters;
 final class MetaRemoveCommand implements Callable<Integer> {
   @Mixin private final ReplicaAccess access = new ReplicaAccess();
 
-  @Parameters(paramLabel = "ID", description = "The replica's number.")
+  @Parameters(index = "0", paramLabel = "ID", description = "The replica's number.")
   private String replica = "";
+
+  @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
+  private @Nullable Path directory;
 
   @Override
   public Integer call() throws IOException, InterruptedException {
     int id = access.parsed(() -> ReplicaAddresses.id(replica));
-    return access.use(null, replicas -> remove(replicas, id));
+    return access.use(directory, replicas -> remove(replicas, id));
   }
 
   private int remove(ReplicaCalls replicas, int id) throws InterruptedException {

@@ -48,10 +48,7 @@ final class MetaStatusCommand implements Callable<Integer> {
   @Option(names = "--json", description = "Print one JSON object.")
   private boolean json;
 
-  @Parameters(
-      paramLabel = "DIR",
-      arity = "0..1",
-      description = "A mount, to ask the metadata service that it uses.")
+  @Parameters(paramLabel = "DIR", arity = "0..1", description = ReplicaAccess.MOUNT)
   private @Nullable Path directory;
 
   @Override

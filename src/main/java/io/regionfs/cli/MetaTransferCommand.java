@@ -5,9 +5,12 @@ import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.daemon.meta.ReplicaAddresses;
 import io.regionfs.proto.Administration;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -24,15 +27,26 @@ final class MetaTransferCommand implements Callable<Integer> {
   @Mixin private final ReplicaAccess access = new ReplicaAccess();
 
   @Parameters(
+      index = "0",
       paramLabel = "ID",
       arity = "0..1",
       description = "The new leader. Default: any other replica.")
   private String replica = "";
 
+  @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
+  private @Nullable Path directory;
+
   @Override
   public Integer call() throws IOException, InterruptedException {
+    if (directory == null
+        && !replica.isEmpty()
+        && !replica.matches("\\s*\\d+\\s*")
+        && Files.isDirectory(Path.of(replica))) {
+      directory = Path.of(replica); // the ID was left out
+      replica = "";
+    }
     int id = access.parsed(() -> replica.isEmpty() ? 0 : ReplicaAddresses.id(replica));
-    return access.use(null, replicas -> transfer(replicas, id));
+    return access.use(directory, replicas -> transfer(replicas, id));
   }
 
   private int transfer(ReplicaCalls replicas, int id) throws InterruptedException {

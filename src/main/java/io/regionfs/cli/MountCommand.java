@@ -273,8 +273,8 @@ final class MountCommand implements Callable<Integer> {
           name == null ? null : checkedName(UserInput.strip(name)),
           fabric.request().with(pinning),
           fabric.secretFile(),
-          metrics == null ? null : MetaCommand.withPort(metrics),
-          page == null ? null : MetaCommand.withPort(page),
+          metrics == null ? null : Addresses.http(metrics),
+          page == null ? null : Addresses.http(page),
           flags);
     } catch (IllegalArgumentException e) {
       throw wrong(e.getMessage());

@@ -7,18 +7,12 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** Asks the node of a mount, and prints its answer. Mixed into the commands that do only this. */
 final class MountQuestion {
-  @Spec(Spec.Target.MIXEE)
-  private @Nullable CommandSpec spec;
-
-  @Option(names = "--json", description = "Print one JSON object.")
-  private boolean json;
+  @Mixin private final JsonOption json = new JsonOption();
 
   @Parameters(
       paramLabel = "DIR",
@@ -35,15 +29,7 @@ final class MountQuestion {
     Map<String, @Nullable Object> fields =
         StatusCommand.chosen(directory).control().askForJson(command, request);
     R answer = Json.convert(fields, command.reply());
-    if (spec != null) {
-      PrintWriter out = spec.commandLine().getOut();
-      if (json) {
-        out.println(Json.write(fields));
-      } else {
-        text.accept(answer, out);
-      }
-      out.flush();
-    }
+    json.print(fields, out -> text.accept(answer, out));
     return answer;
   }
 }

@@ -1,7 +1,8 @@
 package io.regionfs.cli;
 
-import io.regionfs.admin.CommandException;
 import io.regionfs.admin.FileMover;
+import io.regionfs.admin.MoveOutcome;
+import io.regionfs.model.Counts;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,6 +11,7 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -29,6 +31,8 @@ final class MoveCommand implements Callable<Integer> {
 
   @Spec private @Nullable CommandSpec spec;
 
+  @Mixin private final JsonOption json = new JsonOption();
+
   @Option(
       names = "--to",
       paramLabel = "HOST",
@@ -45,40 +49,35 @@ final class MoveCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
-    long files = 0;
-    long bytes = 0;
-    long failed = 0;
-    long partly = 0;
-    for (Path path : paths) {
-      MountedPath found = MountedPath.of(path);
-      host = HostNames.of(host, found.node(), EMPTIEST);
-      String target = host.equals(EMPTIEST) ? "" : host;
-      FileMover mover = new FileMover(found.node().control(), err);
-      if (Files.isDirectory(found.path())) {
-        found.tree().forEach(one -> mover.move(one, target, 0));
-      } else {
-        mover.move(found.path().toString(), found.inode(), target);
-      }
-      mover.finish();
-      mover.printFailures();
-      files += mover.files();
-      bytes += mover.bytes();
-      failed += mover.failed();
-      partly += mover.partlyMoved();
-    }
-    PrintWriter out = spec.commandLine().getOut();
-    out.println(
-        FileMover.summary(files, bytes)
-            + (host.equals(EMPTIEST) ? " moved" : (files == 1 ? " is at " : " are at ") + host)
-            + (partly == 0
-                ? ""
-                : ", but only the first part of "
-                    + (partly == 1 ? "1 file that has" : partly + " files that have")
-                    + " several: see 'regionfs region'"));
-    out.flush();
-    if (failed > 0) {
-      throw new CommandException(failed + (failed == 1 ? " file" : " files") + " did not move");
-    }
+    MoveOutcome outcome =
+        paths.stream().map(path -> move(path, err)).reduce(MoveOutcome.NONE, MoveOutcome::plus);
+    json.print(outcome, out -> out.println(summary(outcome)));
+    outcome.requireSuccess(err, "the lines above say why");
     return Main.DONE;
+  }
+
+  private MoveOutcome move(Path path, PrintWriter err) {
+    MountedPath found = MountedPath.of(path);
+    host = HostNames.of(host, found.node(), EMPTIEST);
+    String target = host.equals(EMPTIEST) ? "" : host;
+    FileMover mover = new FileMover(found.node().control(), err);
+    if (Files.isDirectory(found.path())) {
+      found.tree().forEachInode(one -> mover.move(one, target, 0));
+    } else {
+      mover.move(found.path().toString(), found.inode(), target);
+    }
+    return mover.finish();
+  }
+
+  private String summary(MoveOutcome outcome) {
+    return outcome.summary()
+        + (host.equals(EMPTIEST)
+            ? " moved"
+            : (outcome.files() == 1 ? " is at " : " are at ") + host)
+        + (outcome.partlyMoved() == 0
+            ? ""
+            : ", but only the first part of "
+                + Counts.of(outcome.partlyMoved(), "file that has", "files that have")
+                + " several: see 'regionfs region'");
   }
 }

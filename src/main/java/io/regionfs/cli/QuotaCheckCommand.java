@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.QuotaMessages;
+import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import java.io.PrintWriter;
 import java.util.concurrent.Callable;
@@ -62,8 +63,8 @@ final class QuotaCheckCommand implements Callable<Integer> {
       }
     }
     out.println(
-        answer.files()
-            + " files checked: "
+        Counts.files(Math.max(0, answer.files() - 1)) // without the root
+            + " checked: "
             + (answer.right() ? "the quotas are right" : "see above"));
   }
 }

@@ -1,7 +1,11 @@
 package io.regionfs.cli;
 
+import static io.regionfs.cli.Table.number;
+import static io.regionfs.cli.Table.text;
+
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.QuotaMessages;
+import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.Users;
 import java.io.PrintWriter;
@@ -18,7 +22,6 @@ import picocli.CommandLine.Mixin;
       "%nA directory's use is everything below it. A removed file counts as long as it is open.%n"
     })
 final class QuotaListCommand implements Callable<Integer> {
-  private static final String FORM = "%10s %10s %10s %10s  %s%n";
 
   @Mixin private final MountQuestion question = new MountQuestion();
 
@@ -35,16 +38,17 @@ final class QuotaListCommand implements Callable<Integer> {
       out.println("no quota is set");
       return;
     }
-    out.printf(FORM, "memory", "limit", "files", "limit", "of");
+    Table table =
+        new Table(number("memory"), number("limit"), number("files"), number("limit"), text("of"));
     for (QuotaMessages.Quota quota : answer.quotas()) {
-      out.printf(
-          FORM,
+      table.row(
           Sizes.format(quota.bytes()),
           quota.maxBytes() == null ? "none" : Sizes.format(quota.maxBytes()),
-          quota.files(),
-          quota.maxFiles() == null ? "none" : quota.maxFiles(),
+          Counts.format(quota.files()),
+          quota.maxFiles() == null ? "none" : Counts.format(quota.maxFiles()),
           subject(quota));
     }
+    table.lines(Screen.ofOutput()).forEach(out::println);
   }
 
   static String subject(QuotaMessages.Subject quota) {

@@ -35,6 +35,10 @@ import picocli.CommandLine.Spec;
  * these commands.
  */
 final class ReplicaAccess {
+  /** Describes the parameter DIR. */
+  static final String MOUNT =
+      "A mount of the cluster; its secret is used. Default: the only mount.";
+
   private static final Duration ATTEMPT = Duration.ofSeconds(5);
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
@@ -77,8 +81,8 @@ final class ReplicaAccess {
   }
 
   /** As {@link #use}, for calls that the service answers as a whole. */
-  int useMetadata(MetadataUse use) throws IOException {
-    List<InetSocketAddress> addresses = addresses(null);
+  int useMetadata(@Nullable Path mount, MetadataUse use) throws IOException {
+    List<InetSocketAddress> addresses = addresses(mount);
     FabricSelection selection = fabric.choose(Addresses.towards(addresses.get(0)));
     try (DarpcTransport transport = RpcTransports.over(selection, fabric.secret());
         Replicas replicas = Replicas.at(addresses, transport);

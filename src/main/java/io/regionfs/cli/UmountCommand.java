@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostDrain;
+import io.regionfs.admin.MoveOutcome;
 import io.regionfs.admin.Program;
 import io.regionfs.daemon.state.Checkpointer;
 import io.regionfs.daemon.state.Directories;
@@ -132,8 +133,10 @@ final class UmountCommand implements Callable<Integer> {
     }
     String name = node.get().control().ask(ControlCommand.STATUS).node().name();
     CommandLine command = Objects.requireNonNull(spec).commandLine();
-    new HostDrain(MountedPath.ofDirectory(node.get().mountPoint()).tree(), name)
-        .run(command.getOut(), command.getErr());
+    HostDrain drain = new HostDrain(MountedPath.ofDirectory(node.get().mountPoint()).tree(), name);
+    MoveOutcome outcome = drain.run(command.getErr());
+    say(drain.summary(outcome));
+    drain.requireEmpty(outcome, command.getErr());
   }
 
   /**

@@ -80,6 +80,17 @@ public final class Addresses {
   }
 
   /**
+   * Parses IP:PORT of an HTTP server. No host is told this address, so it may be 0.0.0.0 or [::].
+   */
+  public static InetSocketAddress http(String text) {
+    InetSocketAddress address = parse(UserInput.strip(text));
+    if (address.getPort() == 0) {
+      throw new IllegalArgumentException("'" + text + "' is not IP:PORT");
+    }
+    return address;
+  }
+
+  /**
    * An IPv6 address with a port stands in brackets, without one it need not. The port is 0 if there
    * is none.
    */

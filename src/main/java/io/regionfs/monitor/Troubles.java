@@ -3,6 +3,7 @@ package io.regionfs.monitor;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.NodeStatus.Trouble;
 import io.regionfs.meta.ClusterNode;
+import io.regionfs.model.Counts;
 import io.regionfs.model.FileHealth;
 import io.regionfs.model.Sizes;
 import io.regionfs.monitor.activity.ClusterActivity;
@@ -99,7 +100,7 @@ public record Troubles(String service) {
       found.add(
           new Trouble(
               name,
-              (host.alive() ? "is silent: " : "is down: ") + files(away) + " cannot be read",
+              (host.alive() ? "is silent: " : "is down: ") + Counts.files(away) + " cannot be read",
               "mount there again, with the same --state-dir; if the host is lost, remove the files"
                   + " that 'regionfs find --away' lists, then run: "
                   + ShellWords.command("regionfs", "host", "forget", name)));
@@ -119,7 +120,7 @@ public record Troubles(String service) {
       found.add(
           new Trouble(
               name,
-              "has lost the bytes of " + files(lost),
+              "has lost the bytes of " + Counts.files(lost),
               "'regionfs find --lost' lists them: remove them, and restore them from a backup"));
     }
     long degraded = files.at(host.id(), FileHealth.DEGRADED);
@@ -127,13 +128,9 @@ public record Troubles(String service) {
       found.add(
           new Trouble(
               name,
-              "has " + files(degraded) + " with fewer copies than asked for",
+              "has " + Counts.files(degraded) + " with fewer copies than asked for",
               "stop no host until the copies are made; if the number stays, no other host has room,"
                   + " or programs have the files open by passthrough"));
     }
-  }
-
-  private static String files(long count) {
-    return count + (count == 1 ? " file" : " files");
   }
 }

@@ -27,10 +27,9 @@ class HostIT {
       run(cluster, two, "echo x > " + ODD + " && touch empty");
       run(cluster, one, "ls -lR"); // the service has everything now
 
-      assertThat(du(cluster, "directory", one))
-          .contains("3.0 MiB          1  c", "1.0 MiB          1  a");
-      assertThat(du(cluster, "user", one)).contains("3.0 MiB          1  1234");
-      assertThat(du(cluster, "host", one)).contains("3  host-2", "1.0 MiB          1  host-1");
+      assertThat(du(cluster, "directory", one)).contains("3.0 MiB      1  c", "1.0 MiB      2  a");
+      assertThat(du(cluster, "user", one)).contains("3.0 MiB      1  1234");
+      assertThat(du(cluster, "host", one)).contains("3  host-2", "1.0 MiB      1  host-1");
       assertThat(lost(cluster, one).out()).isEmpty();
 
       Shell.Result working = cluster.shell.regionfs("host", "forget", "host-2", one);
@@ -39,6 +38,9 @@ class HostIT {
       Shell.Result lost = lost(cluster, one);
       assertThat(lost.out()).as("they may come back").isEmpty();
       assertThat(lost.err()).contains("host-2 is away with 2 files");
+      assertThat(cluster.shell.regionfs("find", "--away", "--json", one).succeeded().out())
+          .contains("{\"path\":\"" + one + "/c/there\"", "\"health\":\"away\",\"host\":\"host-2\"")
+          .hasLineCount(1);
       Shell.Result refused = cluster.shell.regionfs("host", "forget", "host-2", one);
       long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
       while (refused.err().contains("it is at work") && System.nanoTime() < end) {

@@ -12,6 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
 
 class MainTest {
   private final StringWriter out = new StringWriter();
@@ -159,5 +160,39 @@ class MainTest {
     assertThat(err.toString()).contains("'a b' is not a name");
     assertThat(run("mount", directory.toString(), "--memory", "150%")).isEqualTo(2);
     assertThat(err.toString()).contains("'150%' is not a size above 0% and up to 100%");
+  }
+
+  @Test
+  void everyCommandThatReportsHasJsonAndTakesADirectory() {
+    List<String> reporting =
+        List.of(
+            "status",
+            "top",
+            "host list",
+            "region",
+            "du",
+            "quota list",
+            "quota check",
+            "move",
+            "drain",
+            "balance",
+            "check",
+            "find",
+            "save",
+            "load",
+            "bench",
+            "meta status");
+    for (NamedCommand command : NamedCommand.allOf(Main.commandLine())) {
+      String name = String.join(" ", command.words());
+      CommandSpec spec = command.command().getCommandSpec();
+      if (reporting.contains(name)) {
+        assertThat(spec.findOption("--json")).as(name).isNotNull();
+      }
+      if (reporting.contains(name) || name.matches("(meta|host|quota) .*")) {
+        assertThat(spec.positionalParameters())
+            .as(name)
+            .anyMatch(one -> one.paramLabel().matches("DIR|PATH|FILE"));
+      }
+    }
   }
 }

@@ -73,4 +73,14 @@ class AddressesTest {
     assertThatThrownBy(() -> Addresses.services(List.of("10.1.2.3", "10.1.2.4:x"), warnings::add))
         .hasMessageContaining("not a port number");
   }
+
+  @Test
+  void anHttpServerMayListenAtEveryAddress() {
+    for (String any : List.of("0.0.0.0:9100", "[::]:9100")) {
+      InetSocketAddress address = Addresses.http(any);
+      assertThat(address.getAddress().isAnyLocalAddress()).isTrue();
+      assertThat(Addresses.http(Addresses.text(address))).isEqualTo(address);
+    }
+    assertThatThrownBy(() -> Addresses.http("0.0.0.0")).hasMessageContaining("not IP:PORT");
+  }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.daemon.state;
 
+import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -71,11 +72,6 @@ public record KeptFiles(long inodes, long bytes, Path memory) {
 
   /** Describes the files, for display. */
   public String text() {
-    return "kept "
-        + inodes
-        + (inodes == 1 ? " file, " : " files, ")
-        + Sizes.format(bytes)
-        + " of memory in "
-        + memory;
+    return "kept " + Counts.files(inodes) + ", " + Sizes.format(bytes) + " of memory in " + memory;
   }
 }

@@ -1,0 +1,54 @@
+package io.regionfs.admin;
+
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * What {@code move}, {@code drain} or {@code balance} has done. This is their {@code --json}.
+ *
+ * @param partlyMoved how many of the {@code files} have several parts, of which one has moved
+ * @param copiesLeft how many copies stay because no other host can take them
+ */
+public record MoveOutcome(
+    long files, long bytes, long partlyMoved, long copiesLeft, List<Failure> failures) {
+  public static final MoveOutcome NONE = new MoveOutcome(0, 0, 0, 0, List.of());
+
+  /** A file that did not move. */
+  public record Failure(String path, long inode, String reason) {}
+
+  public MoveOutcome plus(MoveOutcome other) {
+    return new MoveOutcome(
+        files + other.files,
+        bytes + other.bytes,
+        partlyMoved + other.partlyMoved,
+        copiesLeft + other.copiesLeft,
+        Stream.concat(failures.stream(), other.failures.stream()).toList());
+  }
+
+  /** Only what has moved, before the rest is tried again. */
+  MoveOutcome moved() {
+    return new MoveOutcome(files, bytes, partlyMoved, 0, List.of());
+  }
+
+  /** "3 files with 1.5 GiB". */
+  public String summary() {
+    return Counts.files(files) + " with " + Sizes.format(bytes);
+  }
+
+  /**
+   * Names the files that did not move, if there are any.
+   *
+   * @param cure follows their number in the message
+   * @throws CommandException if there are any
+   */
+  public void requireSuccess(PrintWriter err, String cure) {
+    failures.forEach(failure -> err.println(failure.path + ": " + failure.reason));
+    err.flush();
+    if (!failures.isEmpty()) {
+      throw new CommandException(Counts.files(failures.size()) + " did not move: " + cure);
+    }
+  }
+}
