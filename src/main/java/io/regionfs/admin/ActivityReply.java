@@ -58,6 +58,31 @@ public record ActivityReply(
       others = Objects.requireNonNullElse(others, Requests.NONE);
     }
 
+    /** Without anything that names a file. */
+    public Host withoutFiles() {
+      return new Host(
+          id,
+          name,
+          address,
+          state,
+          lentBytes,
+          usedBytes,
+          pinnedBytes,
+          files,
+          copies,
+          copyBytes,
+          passthroughFiles,
+          pageCacheHits,
+          pageCacheMisses,
+          pageCacheRecalls,
+          reads,
+          writes,
+          others,
+          readBytes,
+          writtenBytes,
+          List.of());
+    }
+
     public boolean isUp() {
       return state.equals("up");
     }

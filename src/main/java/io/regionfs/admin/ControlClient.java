@@ -57,8 +57,8 @@ public record ControlClient(Path socket, long pid, Path mountPoint, Path stateDi
               + mountPoint
               + " did not answer within "
               + deadline.toSeconds()
-              + " s: see its log in "
-              + stateDirectory,
+              + " s: see its log"
+              + (stateDirectory.toString().isEmpty() ? "" : " in " + stateDirectory),
           e);
     } catch (InterruptedException e) {
       throw new CommandException("interrupted", e);
@@ -67,6 +67,15 @@ public record ControlClient(Path socket, long pid, Path mountPoint, Path stateDi
       throw new CommandException(String.valueOf(reply.get("error")));
     }
     return reply;
+  }
+
+  /**
+   * A path in the mount as requests have it: from the mount's root, with its bytes as ISO 8859-1.
+   */
+  public String pathInMount(Path path) {
+    return new String(
+        ("/" + mountPoint.relativize(path)).getBytes(StandardCharsets.UTF_8),
+        StandardCharsets.ISO_8859_1);
   }
 
   private void exchange(String request, CompletableFuture<String> line) {

@@ -1,7 +1,9 @@
 package io.regionfs.admin;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.model.Credentials;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.PeerCredentials;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -16,10 +18,15 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -31,13 +38,46 @@ import org.slf4j.LoggerFactory;
  * <ul>
  *   <li>Request and reply are one JSON object in one line each. The request has a {@code command}.
  *       The reply has {@code ok} and, if that is false, {@code error}.
- *   <li>Only the owner of the process, and root, may send commands.
+ *   <li>The owner's socket admits only the owner of the process, and root.
+ *   <li>A public socket admits every user, and has handlers for each. Connections to it are limited
+ *       in number, length and time, so that no user can exhaust the node's descriptors or heap.
  *   <li>One thread accepts connections, and four others answer. An answer may wait for other hosts.
  * </ul>
  */
 public final class ControlServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ControlServer.class);
   private static final int ANSWERING_THREADS = 4;
+
+  private static final int LOGGED_CHARS = 1000;
+
+  private static final Limits OWNER =
+      new Limits(
+          "rw-------",
+          Integer.MAX_VALUE,
+          Integer.MAX_VALUE,
+          Duration.ofDays(1),
+          "this mount's version of RegionFS knows no command %s: mount again with the new one");
+
+  private static final Limits PUBLIC =
+      new Limits(
+          "rw-rw-rw-",
+          64,
+          4 << 20,
+          Duration.ofSeconds(20),
+          "permission denied: only root may do this on root's mount. Other users can run region, du, top, 'quota list' and 'host list'");
+
+  /**
+   * @param waiting how many connections may wait for a thread; more are closed at once
+   * @param time after which a connection is closed
+   * @param unknown the format of the error for a command without a handler
+   */
+  private record Limits(
+      String mode, int waiting, int requestChars, Duration time, String unknown) {}
+
+  /** Finds the handlers for a new connection. */
+  private interface Audience {
+    List<Handler<?, ?>> handlersFor(SocketChannel client) throws IOException;
+  }
 
   /** Answers the requests of one command, or throws FsException or CommandException. */
   public record Handler<Q, R>(ControlCommand<Q, R> command, Function<Q, R> function) {
@@ -46,7 +86,8 @@ public final class ControlServer implements AutoCloseable {
     }
   }
 
-  private final List<Handler<?, ?>> handlers;
+  private final Audience audience;
+  private final Limits limits;
   private final ServerSocketChannel channel;
   private final Path socket;
   private final ExecutorService answering;
@@ -54,29 +95,49 @@ public final class ControlServer implements AutoCloseable {
 
   @MustBeClosed
   public ControlServer(Path socket, List<Handler<?, ?>> handlers) throws IOException {
-    this.handlers = List.copyOf(handlers);
+    this(socket, client -> handlers, OWNER);
+  }
+
+  /**
+   * A socket for all users of this host.
+   *
+   * @param handlers for the user who has connected; it must not wait
+   */
+  @MustBeClosed
+  public static ControlServer forAllUsers(
+      Path socket, Function<Credentials, List<Handler<?, ?>>> handlers) throws IOException {
+    return new ControlServer(socket, client -> handlers.apply(PeerCredentials.of(client)), PUBLIC);
+  }
+
+  private ControlServer(Path socket, Audience audience, Limits limits) throws IOException {
+    this.audience = audience;
+    this.limits = limits;
     this.socket = socket;
     Files.deleteIfExists(socket);
     channel = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     try {
       channel.bind(UnixDomainSocketAddress.of(socket));
-      Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
+      Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString(limits.mode));
     } catch (IOException e) {
       channel.close();
       throw e;
     }
     answering =
-        Executors.newFixedThreadPool(ANSWERING_THREADS, DaemonThreads.named("control-answer"));
+        new ThreadPoolExecutor(
+            ANSWERING_THREADS,
+            ANSWERING_THREADS,
+            0,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(limits.waiting),
+            DaemonThreads.named("control-answer"));
     accepting = DaemonThreads.create(this::accept, "control");
     accepting.start();
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // serve() handles its own failures
   private void accept() {
     try {
       while (true) {
-        SocketChannel client = channel.accept();
-        answering.submit(() -> serve(client));
+        admit(channel.accept());
       }
     } catch (ClosedChannelException e) {
       LOG.debug("control socket closed");
@@ -85,38 +146,81 @@ public final class ControlServer implements AutoCloseable {
     }
   }
 
-  private void serve(SocketChannel client) {
+  private void admit(SocketChannel client) throws IOException {
+    CompletableFuture<Boolean> ended = new CompletableFuture<>();
+    try {
+      List<Handler<?, ?>> handlers = audience.handlersFor(client);
+      answering.execute(
+          () -> {
+            try {
+              serve(client, handlers);
+            } finally {
+              ended.complete(true);
+            }
+          });
+    } catch (IOException | RejectedExecutionException e) {
+      LOG.debug("a command's caller is turned away", e);
+      client.close();
+      return;
+    }
+    var unused =
+        ended
+            .completeOnTimeout(false, limits.time.toSeconds(), TimeUnit.SECONDS)
+            .thenRun(() -> hangUp(client));
+  }
+
+  private static void hangUp(SocketChannel client) {
+    try {
+      client.close();
+    } catch (IOException e) {
+      LOG.debug("a command's connection could not be closed", e);
+    }
+  }
+
+  private void serve(SocketChannel client, List<Handler<?, ?>> handlers) {
     try (client;
         BufferedReader in = new BufferedReader(Channels.newReader(client, StandardCharsets.UTF_8));
         OutputStream out = Channels.newOutputStream(client)) {
-      String line = in.readLine();
-      if (line != null) {
-        out.write((reply(line) + "\n").getBytes(StandardCharsets.UTF_8));
+      String line = readRequest(in);
+      if (!line.isEmpty()) {
+        out.write((reply(line, handlers) + "\n").getBytes(StandardCharsets.UTF_8));
       }
     } catch (IOException e) {
       LOG.debug("a command's caller went away", e);
     }
   }
 
-  private String reply(String line) {
+  private String readRequest(BufferedReader in) throws IOException {
+    StringBuilder line = new StringBuilder();
+    for (int next = in.read(); next >= 0 && next != '\n'; next = in.read()) {
+      if (line.length() == limits.requestChars) {
+        throw new IOException("the request is too long");
+      }
+      line.append((char) next);
+    }
+    return line.toString();
+  }
+
+  private String reply(String line, List<Handler<?, ?>> handlers) {
     try {
       Map<String, @Nullable Object> request = Json.parseObject(line);
-      return Json.writeMerged(Map.of("ok", true), handler(request.get("command")).answer(request));
+      return Json.writeMerged(
+          Map.of("ok", true), handler(request.get("command"), handlers).answer(request));
     } catch (CommandException | FsException | IllegalArgumentException e) {
       return Json.write(new Failure(false, e.getMessage()));
     } catch (RuntimeException e) {
-      LOG.error("command failed: {}", line, e);
+      LOG.error("command failed: {}", line.substring(0, Math.min(line.length(), LOGGED_CHARS)), e);
       return Json.write(new Failure(false, "internal error: " + e));
     }
   }
 
   private record Failure(boolean ok, @Nullable String error) {}
 
-  private Handler<?, ?> handler(@Nullable Object command) {
+  private Handler<?, ?> handler(@Nullable Object command, List<Handler<?, ?>> handlers) {
     return handlers.stream()
         .filter(one -> one.command.name().equals(command))
         .findFirst()
-        .orElseThrow(() -> new CommandException("this node knows no command " + command));
+        .orElseThrow(() -> new CommandException(limits.unknown.formatted(command)));
   }
 
   @Override

@@ -18,16 +18,31 @@ public final class FileMessages {
    * Lists directories in their order, until the reply is long enough.
    *
    * @param after where the listing of the first directory goes on
+   * @param paths of the directories, as {@link ControlClient#pathInMount}; only a public socket
+   *     needs them
    */
-  public record ListDirectories(List<Long> directories, long after) {}
+  public record ListDirectories(List<Long> directories, long after, List<String> paths)
+      implements Json.Sparse {
+    @Override
+    public boolean omits(String field, boolean isNull) {
+      return field.equals("paths") && paths.isEmpty();
+    }
+  }
 
   /**
    * A part of a listing.
    *
    * @param done how many of the directories are complete
    * @param after where the listing of the next one goes on
+   * @param denied the indexes of the complete directories that the user may not read
    */
-  public record Listing(List<Entry> entries, int done, long after) {}
+  public record Listing(List<Entry> entries, int done, long after, List<Integer> denied)
+      implements Json.Sparse {
+    @Override
+    public boolean omits(String field, boolean isNull) {
+      return field.equals("denied") && denied.isEmpty();
+    }
+  }
 
   /**
    * A name in a directory.
@@ -125,8 +140,16 @@ public final class FileMessages {
    */
   public record Missing(List<Long> missing, @Nullable String away) implements Json.Sparse {}
 
-  /** Asks where a file's bytes are. */
-  public record Describe(long inode) {}
+  /**
+   * Asks where a file's bytes are.
+   *
+   * @param path as {@link ControlClient#pathInMount}; only a public socket needs it
+   */
+  public record Describe(long inode, @Nullable String path) implements Json.Sparse {
+    public Describe(long inode) {
+      this(inode, null);
+    }
+  }
 
   /**
    * Where a file's bytes are. Only the home knows the components from {@code generation} to {@code

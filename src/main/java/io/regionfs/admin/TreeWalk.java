@@ -29,7 +29,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
   public record Found(String path, FileMessages.Entry entry) {
     /** The path for people. */
     public String shownPath() {
-      return new String(path.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+      return shown(path);
     }
   }
 
@@ -43,6 +43,13 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
 
   /** As {@link #forEach}, but a file with several names is found only once. */
   public void forEachInode(Consumer<Found> each) {
+    forEachInode(each, TreeWalk::refuse);
+  }
+
+  /**
+   * @param denied is told of each directory that this user may not read, and the walk goes on
+   */
+  public void forEachInode(Consumer<Found> each, Consumer<String> denied) {
     Set<Long> linked = new HashSet<>();
     forEach(
         found -> {
@@ -50,10 +57,28 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
           if (entry.isDirectory() || entry.links() < 2 || linked.add(entry.inode())) {
             each.accept(found);
           }
-        });
+        },
+        denied);
   }
 
+  private static void refuse(String directory) {
+    throw new CommandException(directory + ": permission denied");
+  }
+
+  private static String shown(String path) {
+    return new String(path.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+  }
+
+  /**
+   * @throws CommandException at a directory that this user may not read
+   */
   public void forEach(Consumer<Found> each) {
+    forEach(each, TreeWalk::refuse);
+  }
+
+  private void forEach(Consumer<Found> each, Consumer<String> denied) {
+    String top = node.pathInMount(directory);
+    int prefix = root().length();
     Deque<Directory> left = new ArrayDeque<>(List.of(new Directory(root(), inode.getAsLong())));
     long after = 0;
     while (!left.isEmpty()) {
@@ -62,8 +87,10 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
         asked.add(left.pop());
       }
       List<Long> inodes = asked.stream().map(Directory::inode).toList();
+      List<String> paths = asked.stream().map(one -> top + one.path.substring(prefix)).toList();
       FileMessages.Listing listing =
-          node.ask(ControlCommand.TREE, new FileMessages.ListDirectories(inodes, after));
+          node.ask(ControlCommand.TREE, new FileMessages.ListDirectories(inodes, after, paths));
+      listing.denied().forEach(index -> denied.accept(shown(asked.get(index).path)));
       after = listing.after();
       for (int i = asked.size() - 1; i >= listing.done(); i--) {
         left.push(asked.get(i));

@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import static io.regionfs.cli.Table.number;
 import static io.regionfs.cli.Table.text;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.HostMessages;
@@ -12,20 +13,26 @@ import io.regionfs.model.Sizes;
 import io.regionfs.posix.Users;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** Shows who uses how much memory. */
 @Command(
@@ -51,6 +58,8 @@ final class DuCommand implements Callable<Integer> {
               + " Default: directory.")
   private Subject by = Subject.DIRECTORY;
 
+  @Spec private @Nullable CommandSpec spec;
+
   @Mixin private final JsonOption json = new JsonOption();
 
   @Parameters(
@@ -69,7 +78,7 @@ final class DuCommand implements Callable<Integer> {
     }
   }
 
-  private record Report(List<Use> uses) {}
+  private record Report(List<Use> uses, List<String> denied) {}
 
   @Override
   public Integer call() {
@@ -77,6 +86,7 @@ final class DuCommand implements Callable<Integer> {
     Map<Long, String> hosts = by == Subject.HOST ? hosts(root) : Map.of();
     int prefix = root.tree().root().length() + 1;
     Map<String, Use> uses = new HashMap<>();
+    List<String> denied = new ArrayList<>();
     root.tree()
         .forEachInode(
             found -> {
@@ -86,13 +96,29 @@ final class DuCommand implements Callable<Integer> {
                   name,
                   entry.isDirectory() ? new Use(name, 0, 0, 1) : new Use(name, entry.bytes(), 1, 1),
                   Use::plus);
-            });
+            },
+            denied::add);
+    denied.removeIf(DuCommand::isGone);
     List<Use> sorted =
         uses.values().stream()
             .sorted(Comparator.comparingLong((Use use) -> -use.bytes).thenComparing(Use::name))
             .toList();
-    json.print(new Report(sorted), out -> print(sorted, out));
+    json.print(new Report(sorted, denied), out -> print(sorted, out));
+    if (!denied.isEmpty()) {
+      PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
+      denied.forEach(path -> err.println(path + ": permission denied"));
+      throw new CommandException(
+          "the sums leave out "
+              + Counts.of(denied.size(), "directory", "directories")
+              + " that you may not read");
+    }
     return Main.DONE;
+  }
+
+  /** The node refuses a user also a directory that was removed during the walk. */
+  private static boolean isGone(String path) {
+    boolean wasUtf8 = path.indexOf('\ufffd') < 0;
+    return wasUtf8 && Files.notExists(Path.of(path), LinkOption.NOFOLLOW_LINKS);
   }
 
   private static Map<Long, String> hosts(MountedPath root) {

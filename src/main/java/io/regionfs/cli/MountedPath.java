@@ -12,7 +12,7 @@ import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file or directory in a mount of this user.
+ * A file or directory in a mount of this user or of root.
  *
  * @param node of the mount
  * @param path without symbolic links
@@ -24,11 +24,11 @@ record MountedPath(RunningMounts.Entry node, Path path) {
   static MountedPath of(Path given) {
     try {
       Path real = given.toRealPath();
-      return new RunningMounts(Directories.ofThisProcess().runtime())
-          .above(real)
-          .map(node -> new MountedPath(node, real))
-          .orElseThrow(
-              () -> new CommandException(real + " is not in a RegionFS mount of this user"));
+      return new MountedPath(
+          new RunningMounts(Directories.ofThisProcess().runtime())
+              .above(real)
+              .orElseGet(() -> RootsMounts.above(real)),
+          real);
     } catch (IOException e) {
       throw new CommandException(given + ": " + Directories.reason(e), e);
     }

@@ -2,7 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.posix.MountTable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -35,10 +35,10 @@ final class RefreshCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
+    MountTable mounts = MountTable.now();
     for (Path path : paths) {
       try {
-        refresh(path, running);
+        refresh(path, mounts);
       } catch (IOException e) {
         throw new CommandException(path + ": " + Directories.reason(e), e);
       }
@@ -46,10 +46,10 @@ final class RefreshCommand implements Callable<Integer> {
     return Main.DONE;
   }
 
-  private static void refresh(Path path, RunningMounts running) throws IOException {
+  private static void refresh(Path path, MountTable mounts) throws IOException {
     Path real = path.toRealPath();
-    if (running.above(real).isEmpty()) {
-      throw new CommandException(real + " is not in a RegionFS mount of this user");
+    if (mounts.above(real).filter(MountTable.Mount::isRegionFs).isEmpty()) {
+      throw new CommandException(real + " is not in a RegionFS mount");
     }
     if (!Files.isRegularFile(real)) {
       throw new CommandException(real + " is not a file: only files are mapped");

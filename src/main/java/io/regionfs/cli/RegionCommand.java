@@ -44,7 +44,10 @@ final class RegionCommand implements Callable<Integer> {
     Map<String, @Nullable Object> region =
         file.node()
             .control()
-            .askForJson(ControlCommand.REGION, new FileMessages.Describe(file.inode()));
+            .askForJson(
+                ControlCommand.REGION,
+                new FileMessages.Describe(
+                    file.inode(), file.node().control().pathInMount(file.path())));
     if (spec != null) {
       PrintWriter out = spec.commandLine().getOut();
       if (json) {

@@ -111,15 +111,10 @@ final class StatusCommand implements Callable<Integer> {
   static RunningMounts.Entry at(RunningMounts running, Path directory) {
     Path mountPoint = Directories.mountPoint(directory, MountTable.now());
     RunningMounts.Entry node =
-        running
-            .at(mountPoint)
-            .or(() -> running.above(mountPoint))
-            .orElseThrow(
-                () ->
-                    new CommandException(
-                        mountPoint
-                            + " is not in a RegionFS mount of this user ('regionfs status' lists"
-                            + " them)"));
+        running.at(mountPoint).or(() -> running.above(mountPoint)).orElse(null);
+    if (node == null) {
+      return RootsMounts.above(mountPoint);
+    }
     if (!node.isRunning()) {
       throw new CommandException(
           "the node of "
@@ -135,10 +130,13 @@ final class StatusCommand implements Callable<Integer> {
   static RunningMounts.Entry only(RunningMounts running) {
     List<RunningMounts.Entry> alive =
         running.all().stream().filter(RunningMounts.Entry::isRunning).toList();
+    if (alive.isEmpty() && !running.all().isEmpty()) {
+      return at(running, running.all().get(0).mountPoint()); // says that it was killed
+    }
     if (alive.isEmpty()) {
-      if (!running.all().isEmpty()) {
-        return at(running, running.all().get(0).mountPoint()); // says that it was killed
-      }
+      alive = RootsMounts.all();
+    }
+    if (alive.isEmpty()) {
       throw new CommandException("no RegionFS is mounted by this user: regionfs mount DIR");
     }
     if (alive.size() > 1) {

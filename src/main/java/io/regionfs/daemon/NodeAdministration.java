@@ -10,6 +10,8 @@ import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
 import io.regionfs.client.Transports;
 import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.monitor.ActivityReport;
 import io.regionfs.monitor.KnownPeers;
@@ -19,6 +21,8 @@ import io.regionfs.monitor.PageData;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.monitor.activity.NodeActivity;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.Processes;
 import io.regionfs.rpc.darpc.DarpcTransport;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -28,6 +32,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Opens what lets people watch and administer a running node: metrics, activity, the page and the
@@ -42,6 +48,8 @@ record NodeAdministration(
     NodeParts parts,
     List<InetSocketAddress> replicas,
     MetadataClient impatient) {
+  private static final Logger LOG = LoggerFactory.getLogger(NodeAdministration.class);
+
   /** For commands that change something. They may wait for other nodes. */
   private static final Duration COMMAND_PATIENCE = Duration.ofSeconds(7);
 
@@ -78,14 +86,33 @@ record NodeAdministration(
       PageData data = lifetimes.add("data of the page", new PageData(activity));
       lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName()));
     }
+    UserView view = view(activity);
     lifetimes.add(
         "control",
         new ControlServer(
             parts.entry().controlSocket(),
-            handlers(activity, new StatusReport(parts, activity, service))));
+            handlers(view, new StatusReport(parts, activity, service))));
+    if (Processes.ownUser() == 0) {
+      openToUsers(view, lifetimes);
+    }
   }
 
-  private List<ControlServer.Handler<?, ?>> handlers(ActivityReport activity, StatusReport status) {
+  /** The mount works without this socket, as it must for root of a user namespace. */
+  private void openToUsers(UserView view, Lifetimes lifetimes) {
+    MountTable.Mount mount =
+        MountTable.now().at(options.mountPoint()).filter(MountTable.Mount::isRegionFs).orElse(null);
+    try {
+      if (mount != null) {
+        lifetimes.add(
+            "control for users",
+            ControlServer.forAllUsers(PublicSockets.prepare(mount), view::handlers));
+      }
+    } catch (IOException e) {
+      LOG.info("Other users cannot run commands on this mount: {}", Directories.explain(e));
+    }
+  }
+
+  private UserView view(ActivityReport activity) {
     Transports transports = parts.session().transports();
     DarpcTransport calls = transports.calls();
     RegionReporter regions =
@@ -97,7 +124,17 @@ record NodeAdministration(
             calls,
             options.mountPoint().toString());
     MetadataClient ofCommands = transports.metadata("tree", replicas, COMMAND_PATIENCE);
-    TreeControl tree = new TreeControl(ofCommands, calls);
+    return new UserView(new TreeControl(ofCommands, calls), regions, quotas, activity);
+  }
+
+  /** The owner's commands use the same parts as the users' view, without its filters. */
+  private List<ControlServer.Handler<?, ?>> handlers(UserView view, StatusReport status) {
+    TreeControl tree = view.tree();
+    RegionReporter regions = view.regions();
+    QuotaControl quotas = view.quotas();
+    ActivityReport activity = view.activity();
+    MetadataClient ofCommands = tree.metadata();
+    DarpcTransport calls = parts.session().transports().calls();
     MoveControl moves = new MoveControl(ofCommands, calls, activity::readsAndWrites);
 
     return List.of(

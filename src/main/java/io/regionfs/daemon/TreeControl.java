@@ -19,6 +19,7 @@ import io.regionfs.rpc.RpcTransport;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 
 /**
@@ -35,11 +36,24 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
    * count as empty. Names are bytes as ISO 8859-1.
    */
   FileMessages.Listing list(FileMessages.ListDirectories request) {
+    return list(request, index -> true);
+  }
+
+  /**
+   * @param permitted whether the directory with this index may be listed
+   */
+  FileMessages.Listing list(FileMessages.ListDirectories request, IntPredicate permitted) {
+    List<Integer> denied = new ArrayList<>();
     List<Long> directories = request.directories();
     long after = request.after();
     List<FileMessages.Entry> entries = new ArrayList<>();
     int done = 0;
     while (done < directories.size() && entries.size() < ENTRIES) {
+      if (!permitted.test(done)) {
+        denied.add(done++);
+        after = 0;
+        continue;
+      }
       DirectoryPage page = page(new InodeId(directories.get(done)), after);
       for (DirectoryEntry entry : page.getEntriesList()) {
         entries.add(describe(done, entry));
@@ -50,7 +64,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
         after = 0;
       }
     }
-    return new FileMessages.Listing(entries, done, after);
+    return new FileMessages.Listing(entries, done, after, denied);
   }
 
   private DirectoryPage page(InodeId directory, long after) {

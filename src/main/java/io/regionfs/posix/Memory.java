@@ -4,6 +4,7 @@ import java.lang.reflect.Field;
 import java.nio.Buffer;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
+import java.nio.channels.SocketChannel;
 import sun.misc.Unsafe;
 
 /**
@@ -35,6 +36,11 @@ public final class Memory {
     } catch (ReflectiveOperationException e) {
       throw new ExceptionInInitializerError(e);
     }
+  }
+
+  /** The file descriptor of a socket of the JDK's own provider. It is valid while that is open. */
+  static int descriptorOf(SocketChannel socket) {
+    return UNSAFE.getInt(socket, offsetOf(socket.getClass(), "fdVal"));
   }
 
   /** The size of the kernel's memory pages. */

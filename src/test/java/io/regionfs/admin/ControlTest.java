@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.Processes;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -59,7 +61,7 @@ class ControlTest {
           .hasMessageContaining("internal error");
       assertThatThrownBy(() -> node().ask(ControlCommand.HOSTS))
           .isInstanceOf(CommandException.class)
-          .hasMessage("this node knows no command hosts");
+          .hasMessageContaining("knows no command hosts");
     }
     assertThat(node().socket()).doesNotExist();
   }
@@ -94,6 +96,28 @@ class ControlTest {
           .hasMessageContaining("did not answer");
       asked.get();
       release.complete(FIVE);
+    }
+  }
+
+  @Test
+  void aPublicSocketKnowsWhoAsksAndHasOnlyItsOwnCommands() throws Exception {
+    try (ControlServer server =
+        ControlServer.forAllUsers(
+            node().socket(),
+            user ->
+                List.of(
+                    new ControlServer.Handler<>(
+                        ECHO,
+                        request -> new FileMessages.Describe(user.uid(), "" + user.gid()))))) {
+      assertThat(server).isNotNull();
+      assertThat(node().ask(ECHO, FIVE))
+          .isEqualTo(
+              new FileMessages.Describe(
+                  Processes.ownUser(), "" + Files.getAttribute(directory, "unix:gid")));
+      assertThatThrownBy(() -> node().ask(ControlCommand.HOSTS))
+          .hasMessageContaining("only root may");
+      assertThatThrownBy(() -> node().ask(ECHO, new FileMessages.Describe(5, "x".repeat(5 << 20))))
+          .hasMessageContaining("does not answer");
     }
   }
 }

@@ -53,7 +53,7 @@ class HurtPartsTest {
   }
 
   private List<Integer> emptyParts() {
-    var root = new FileMessages.ListDirectories(List.of(InodeId.ROOT.value()), 0);
+    var root = new FileMessages.ListDirectories(List.of(InodeId.ROOT.value()), 0, List.of());
     return cluster.tree().list(root).entries().get(0).emptyParts();
   }
 

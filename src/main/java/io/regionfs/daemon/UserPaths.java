@@ -1,0 +1,121 @@
+package io.regionfs.daemon;
+
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Credentials;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.model.ProtectedInode;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Resolves paths with the rights of one user. Paths begin at the mount's root, have no symlinks,
+ * and are bytes as ISO 8859-1. An object remembers what it has looked up, so it serves one request,
+ * on one thread.
+ */
+final class UserPaths {
+  private static final byte[] ACL = "system.posix_acl_access".getBytes(StandardCharsets.ISO_8859_1);
+
+  private final Metadata metadata;
+  private final Credentials user;
+  private final Map<Step, ProtectedInode> steps = new HashMap<>();
+  private final Map<InodeId, byte[]> acls = new HashMap<>();
+  private @Nullable ProtectedInode root;
+
+  private record Step(InodeId directory, String name) {}
+
+  UserPaths(Metadata metadata, Credentials user) {
+    this.metadata = metadata;
+    this.user = user;
+  }
+
+  /** Whether the user can stat this inode by this path. */
+  boolean mayStat(String path, long inode) {
+    return is(resolve(path, false), inode);
+  }
+
+  /** Whether the user can list this directory by this path and stat its entries. */
+  boolean mayList(String path, long inode) {
+    ProtectedInode found = resolve(path, false);
+    // A directory that was removed or renamed during a walk is refused like a forbidden one.
+    return found != null
+        && is(found, inode)
+        && found.permits(user, ProtectedInode.READ | ProtectedInode.EXECUTE);
+  }
+
+  /** Whether the user may be told this path. */
+  boolean maySee(String path) {
+    return resolve(path, true) != null;
+  }
+
+  /** Also whether the path still leads to this inode. */
+  boolean maySee(String path, long inode) {
+    return is(resolve(path, true), inode);
+  }
+
+  private static boolean is(@Nullable ProtectedInode found, long inode) {
+    return found != null && found.inode().value() == inode;
+  }
+
+  /**
+   * Null if the path does not exist or is forbidden: the user must not learn which.
+   *
+   * @param reveals the user may not know the names yet. So each must be in a directory that the
+   *     user can list, or belong to the user, as a home directory below a parent of mode 711 does
+   */
+  private @Nullable ProtectedInode resolve(String path, boolean reveals) {
+    if (root == null) {
+      root = protect(metadata.attributes(InodeId.ROOT));
+    }
+    ProtectedInode at = root;
+    for (String name : path.split("/", -1)) {
+      if (name.isEmpty()) {
+        continue;
+      }
+      ProtectedInode next =
+          at.permits(user, ProtectedInode.EXECUTE) ? lookup(at.inode(), name) : null;
+      if (next == null
+          || (reveals && next.uid() != user.uid() && !at.permits(user, ProtectedInode.READ))) {
+        return null;
+      }
+      at = next;
+    }
+    return at;
+  }
+
+  private @Nullable ProtectedInode lookup(InodeId directory, String name) {
+    try {
+      return steps.computeIfAbsent(
+          new Step(directory, name),
+          step ->
+              protect(
+                  metadata.lookup(directory, Name.of(name.getBytes(StandardCharsets.ISO_8859_1)))));
+    } catch (FsException e) {
+      if (e.errno() == Errno.ENOENT || e.errno() == Errno.ENOTDIR) {
+        return null;
+      }
+      throw e;
+    }
+  }
+
+  private ProtectedInode protect(Attributes attributes) {
+    return new ProtectedInode(
+        attributes, () -> acls.computeIfAbsent(attributes.inode(), this::acl));
+  }
+
+  private byte[] acl(InodeId inode) {
+    try {
+      return metadata.xattr(inode, ACL);
+    } catch (FsException e) {
+      if (e.errno() == Errno.ENODATA) {
+        return new byte[0];
+      }
+      throw e;
+    }
+  }
+}

@@ -1,0 +1,93 @@
+package io.regionfs.daemon;
+
+import io.regionfs.admin.ActivityReply;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.ControlServer;
+import io.regionfs.admin.FileMessages;
+import io.regionfs.admin.QuotaMessages;
+import io.regionfs.model.Credentials;
+import io.regionfs.model.FsException;
+import io.regionfs.monitor.ActivityReport;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Objects;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Answers the commands of ordinary users on root's mount. None of them changes anything. A reply
+ * names or describes only files that the user could find through the mount.
+ */
+record UserView(
+    TreeControl tree, RegionReporter regions, QuotaControl quotas, ActivityReport activity) {
+  private static final Logger LOG = LoggerFactory.getLogger(UserView.class);
+
+  /** For one connection, which has one request. */
+  List<ControlServer.Handler<?, ?>> handlers(Credentials user) {
+    UserPaths paths = new UserPaths(tree.metadata(), user);
+    return List.of(
+        new ControlServer.Handler<>(ControlCommand.HOSTS, unused -> tree.hosts()),
+        new ControlServer.Handler<>(ControlCommand.REGION, request -> describe(request, paths)),
+        new ControlServer.Handler<>(ControlCommand.TREE, request -> list(request, paths)),
+        new ControlServer.Handler<>(ControlCommand.QUOTA_LIST, unused -> quotasOf(user, paths)),
+        new ControlServer.Handler<>(
+            ControlCommand.ACTIVITY, request -> visible(activity.now(request), paths)));
+  }
+
+  private FileMessages.Description describe(FileMessages.Describe request, UserPaths paths) {
+    if (!paths.mayStat(Objects.toString(request.path(), ""), request.inode())) {
+      throw new CommandException("permission denied");
+    }
+    return regions.report(request);
+  }
+
+  private FileMessages.Listing list(FileMessages.ListDirectories request, UserPaths paths) {
+    return tree.list(
+        request,
+        index ->
+            index < request.paths().size()
+                && paths.mayList(request.paths().get(index), request.directories().get(index)));
+  }
+
+  /** The user's own quota, and those of directories that the user can see. */
+  private QuotaMessages.Quotas quotasOf(Credentials user, UserPaths paths) {
+    Long uid = Integer.toUnsignedLong(user.uid());
+    int prefix = quotas.mountPoint().length();
+    return new QuotaMessages.Quotas(
+        quotas.list().quotas().stream()
+            .filter(
+                quota ->
+                    quota.directory() == null
+                        ? uid.equals(quota.user())
+                        : paths.maySee(bytes(quota.directory().substring(prefix))))
+            .toList());
+  }
+
+  /** All hosts with their figures, but without their largest files. */
+  private static ActivityReply visible(ActivityReply all, UserPaths paths) {
+    return new ActivityReply(
+        all.time(),
+        all.hosts().stream().map(ActivityReply.Host::withoutFiles).toList(),
+        all.metadata().reachable() ? visible(all.files(), paths) : List.of(),
+        all.metadata(),
+        all.hurtFiles(),
+        all.trouble());
+  }
+
+  private static List<ActivityReply.FileUse> visible(
+      List<ActivityReply.FileUse> files, UserPaths paths) {
+    try {
+      return files.stream()
+          .filter(file -> file.path() != null && paths.maySee(bytes(file.path()), file.inode()))
+          .toList();
+    } catch (FsException e) {
+      LOG.debug("The rights to the busiest files are not known", e);
+      return List.of(); // the rest of the reply says what is wrong
+    }
+  }
+
+  private static String bytes(String path) {
+    return new String(path.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+  }
+}
