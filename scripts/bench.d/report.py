@@ -114,6 +114,15 @@ def pool():
         "alone_MB_per_s": moved("read"), "move_MB_per_s": moved("move_beside_reader")}
 
 
+def evict(limit):
+    def median(key):
+        return median_of(lambda r: loaded(f"evict.{limit}.{r}")[key])
+
+    figures[f"evict_full_{limit}"] = {
+        "ratio": median("full") / median("empty"), "at_least": 0.8, "files_per_s": median("full"),
+        "empty_files_per_s": median("empty"), "share_kept": median("kept")}
+
+
 def encryption():
     rates = loaded("encryption")
     for operation in ("calls", "read_4k", "read_1m"):
@@ -385,6 +394,9 @@ if there("sizes"):
         figures[f"sizes_{name}"] = {"ratio": measured.pop("ratio"), "at_least": 0.8, **measured}
 if os.path.exists(path("pool.done")):
     pool()
+if os.path.exists(path("evict.done")):
+    evict("pool")
+    evict("quota")
 if there("mapping.scan"):
     mapping()
 if there("transport.done"):

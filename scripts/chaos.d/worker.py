@@ -369,6 +369,50 @@ def fill():
         yield
 
 
+def evict():
+    """Stores files in a full directory that evicts, reads those of all hosts, and renames some out before they go."""
+    cache, number = os.path.join(directory, kind, "cache"), 0
+    while True:
+        number += 1
+        action = random.choices((store_entry, load_entry, keep_entry), (8, 4, 1))[0]
+        begin(action.__name__.partition("_")[0], f"{host}-{number}")
+        try:
+            end("done", *action(cache, f"{host}-{number}"))
+        except (FileNotFoundError, IndexError):  # evicted, or nothing is there
+            end("refused", "ENOENT")
+        except OSError as error:
+            end("unknown", name_of(error))
+        yield
+
+
+def content_of(name):
+    digest = hashlib.sha256(name.encode()).digest()
+    return digest * (PAGE // len(digest) * (1 + digest[0] % 8))
+
+
+def any_entry(cache):
+    return random.choice([name for name in os.listdir(cache) if not name.startswith("new-")])
+
+
+def store_entry(cache, name):
+    with open(os.path.join(cache, "new-" + name), "xb") as file:
+        file.write(content_of(name))
+    os.rename(os.path.join(cache, "new-" + name), os.path.join(cache, name))
+    return []
+
+
+def load_entry(cache, _):
+    name = any_entry(cache)
+    with open(os.path.join(cache, name), "rb") as file:
+        return [name, "whole" if file.read() == content_of(name) else "wrong"]
+
+
+def keep_entry(cache, _):
+    name = any_entry(cache)
+    os.rename(os.path.join(cache, name), os.path.join(cache, "..", "kept", name))
+    return [name, len(content_of(name))]
+
+
 def go_on():
     """Waits between two calls. Returns false if the program is to end."""
     return not select.select([0], [], [], random.uniform(0.1 * pause, pause))[0]
@@ -383,6 +427,7 @@ KINDS = {
     "mapped": mapped,
     "unheld": unheld,
     "fill": fill,
+    "evict": evict,
 }
 for _ in KINDS[kind]():
     if not go_on():

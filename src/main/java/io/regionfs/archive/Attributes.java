@@ -72,7 +72,10 @@ final class Attributes {
     int mode = owned ? file.mode() : file.mode() & ~SET_ID;
     for (Map.Entry<String, byte[]> xattr : file.xattrs().entrySet()) {
       String attribute = xattr.getKey();
-      boolean isSet = file.isDirectory() && PlacementAttributes.ofDirectories().contains(attribute);
+      boolean isSet =
+          file.isDirectory()
+              && (PlacementAttributes.ofDirectories().contains(attribute)
+                  || EvictionAttributes.isOfDirectory(attribute));
       if (!ArchivedXattrs.isAcl(attribute) && !isSet) {
         attempt(
             Progress.text(attribute),

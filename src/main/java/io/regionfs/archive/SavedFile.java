@@ -80,7 +80,9 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
         }
       }
     }
-    for (String attribute : PlacementAttributes.of(stat)) {
+    List<String> unlisted = new ArrayList<>(PlacementAttributes.of(stat));
+    unlisted.addAll(EvictionAttributes.of(stat));
+    for (String attribute : unlisted) {
       byte[] value = FilesAt.xattr(root, name, attribute);
       if (value != null) {
         xattrs.put(attribute, value);

@@ -41,6 +41,9 @@ public final class TreeLoader implements AutoCloseable {
   /** The paths that this load has made. A later member replaces these without being told to. */
   private final Set<String> made = new HashSet<>();
 
+  /** Directories that evict in the archive, and that had files before the load. */
+  private final Set<String> inUse = new HashSet<>();
+
   /** Of the last file that needed one; the next one often needs the same. */
   private @Nullable StagingDirectory staging;
 
@@ -58,7 +61,11 @@ public final class TreeLoader implements AutoCloseable {
   }
 
   public boolean isEmpty() throws IOException {
-    int descriptor = FilesAt.open(root, ".", LibC.O_RDONLY | LibC.O_DIRECTORY, 0);
+    return isEmpty(root, ".");
+  }
+
+  private static boolean isEmpty(int parent, String name) throws SystemCallException {
+    int descriptor = FilesAt.open(parent, name, LibC.O_RDONLY | LibC.O_DIRECTORY, 0);
     try {
       return FilesAt.list(descriptor).isEmpty();
     } finally {
@@ -252,6 +259,13 @@ public final class TreeLoader implements AutoCloseable {
     } else {
       attributes.noteExisting(parent, name);
     }
+    if (old != null
+        && !made.contains(path)
+        && !EvictionAttributes.removing(file).isEmpty()
+        && !isEmpty(parent, name)) {
+      inUse.add(path);
+    }
+    report(file, Attributes.place(EvictionAttributes.protecting(file), parent, name));
     report(file, Attributes.place(placement.ofDirectory(file, names), parent, name));
     directories.put(path, file);
     progress.file(!path.isEmpty());
@@ -301,11 +315,27 @@ public final class TreeLoader implements AutoCloseable {
         List<String> names = FileNames.of(directory.name());
         Integer parent = parentIfThere(names);
         if (parent != null) {
+          letEvict(directory, parent, names);
           report(directory, attributes.apply(directory, parent, last(names)));
         }
       } catch (SystemCallException e) {
         progress.problem(directory.name(), e.getMessage());
       }
+    }
+  }
+
+  /** An archive must not have files removed that it did not bring. */
+  private void letEvict(ArchivedFile directory, int parent, List<String> names) {
+    Map<String, String> removing = EvictionAttributes.removing(directory);
+    String path = String.join("/", names);
+    if (!inUse.contains(path)) {
+      report(directory, Attributes.place(removing, parent, last(names)));
+      return;
+    }
+    for (String attribute : removing.keySet()) {
+      progress.warning(
+          directory.name(),
+          attribute + " is not loaded, as the directory had files before: set it with setfattr");
     }
   }
 

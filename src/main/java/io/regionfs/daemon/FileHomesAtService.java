@@ -38,6 +38,11 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
   }
 
   @Override
+  public void evictLost(List<InodeId> files) {
+    metadata.evictions().reportLost(self(), files);
+  }
+
+  @Override
   public boolean isAlive(NodeId node) {
     return metadata.isAlive(node);
   }

@@ -360,6 +360,15 @@ public final class Node implements ServingProcess {
             () -> load(home.lent, fabric),
             new Duties(home.lent, home.replicator, fileSystem, home.quotas, replacement));
     home.replicator.inventory().take();
+    if (!readOnlyHost()) {
+      lifetimes.add(
+          "memory reserve",
+          new MemoryReserve(
+              home.lent,
+              directory.options().files(),
+              session.metadata().evictions(),
+              session.node()));
+    }
     return fileSystem;
   }
 

@@ -222,7 +222,11 @@ public final class ClusterRegions implements Regions {
   @Override
   public boolean isSoonOutgrown() {
     return local.freeBytes() < ORDINARY_FILE_BYTES
-        && !Placer.among(metadata.recentNodes()).except(List.of(self)).emptiest(1, 0).isEmpty();
+        && (metadata.evictions().isActive()
+            || !Placer.among(metadata.recentNodes())
+                .except(List.of(self))
+                .emptiest(1, 0)
+                .isEmpty());
   }
 
   @Override

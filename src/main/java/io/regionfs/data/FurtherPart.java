@@ -47,7 +47,9 @@ final class FurtherPart {
 
   private static final int SLACK_SHARE = 32;
   private static final int PAGE_BYTES = 4096;
-  private static final int BUFFER_BYTES = 1 << 20;
+
+  /** A new part also needs so much room beyond its tail. */
+  static final int BUFFER_BYTES = 1 << 20;
 
   private final InodeId inode;
   private final ClusterRegions regions;

@@ -6,16 +6,19 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.placement.Placer;
+import io.regionfs.proto.Room;
+import io.regionfs.proto.RoomNeed;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Finds memory for a file when the primary of one of its parts is full. The part moves if another
- * host has room for all of it. Otherwise the file goes on in a {@link FurtherPart}. For one
- * operation.
+ * host has room for all of it. Otherwise the file goes on in a {@link FurtherPart}. If all hosts
+ * are full, files are evicted from the directories that allow it. For one operation.
  */
 final class Growth {
   /** In place of an offset: the end of the file. */
@@ -29,6 +32,10 @@ final class Growth {
   private static final int MOST_CHANGES = 64;
   private static final long MOVING_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final long MOVING_PAUSE_MILLIS = 20;
+  private static final int MOST_EVICTIONS_ELSEWHERE = 8;
+
+  /** After this time, the list of nodes shows what a host has freed. */
+  private static final long FIGURES_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   private final InodeId inode;
   private final ClusterRegions regions;
@@ -37,6 +44,7 @@ final class Growth {
   private final Set<NodeId> failed = new HashSet<>();
   private int moves;
   private int changes;
+  private int evictionsElsewhere;
 
   /** For an operation that needs memory for a range. */
   Growth(InodeId inode, ClusterRegions regions, long offset, long length) {
@@ -47,23 +55,83 @@ final class Growth {
   }
 
   /**
-   * Returns the layout under which the operation is to be repeated.
+   * Returns the layout under which the operation is to be repeated; null: the same one.
    *
    * @throws FsException what the primary has answered, if no room is found
    */
-  Layout makeRoom(Layout known, PartFailure full) {
+  @Nullable Layout makeRoom(Layout known, PartFailure full) {
     if (++changes > MOST_CHANGES) {
       throw full.failure();
     }
+    NodeId host = known.part(full.part()).primary();
     try {
-      Layout layout = afterMoves();
-      if (layout.primaries().equals(known.primaries()) && !move(layout, full.part())) {
-        new FurtherPart(inode, regions, layout, failed).add(full.part(), offset, length);
+      if (evict(RoomNeed.ROOM_NEED_IF_ALL_FULL, host)) {
+        return null;
       }
-      return layoutNow();
+      try {
+        return spread(known, full.part());
+      } catch (FsException e) {
+        boolean made =
+            e.errno() == Errno.ENOSPC
+                && regions.metadata().evictions().isActive()
+                && (evict(RoomNeed.ROOM_NEED_AT_HOST, host) || evictElsewhere(host));
+        if (!made) {
+          throw e;
+        }
+        return null;
+      }
     } catch (FsException e) {
       LOG.debug("file {} gets no more room: {}", inode, e.getMessage());
       throw Retry.orInterrupt(e, full.failure());
+    }
+  }
+
+  private Layout spread(Layout known, int part) {
+    Layout layout = afterMoves();
+    if (layout.primaries().equals(known.primaries()) && !move(layout, part)) {
+      new FurtherPart(inode, regions, layout, failed).add(part, offset, length);
+    }
+    return layoutNow();
+  }
+
+  /** Returns whether files were evicted at the host. */
+  private boolean evict(RoomNeed need, NodeId host) {
+    return regions.metadata().evictions().makeRoom(need, host, length, inode).getMade();
+  }
+
+  /**
+   * For a host with nothing to evict. Returns whether another attempt to spread the file is due.
+   */
+  private boolean evictElsewhere(NodeId full) {
+    if (++evictionsElsewhere > MOST_EVICTIONS_ELSEWHERE) {
+      return false;
+    }
+    long bytes = length + FurtherPart.BUFFER_BYTES;
+    Room room =
+        regions.metadata().evictions().makeRoom(RoomNeed.ROOM_NEED_ELSEWHERE, full, bytes, inode);
+    if (room.getHost() == 0) {
+      return false;
+    }
+    NodeId host = new NodeId(room.getHost());
+    failed.remove(host);
+    long expected = room.getFreeBytes() - room.getFreeBytes() / 16;
+    long since = System.nanoTime();
+    // If nothing was evicted, the leader's figures may be old, too.
+    while (System.nanoTime() - since
+            < (room.getMade() ? 0 : FIGURES_NANOS / MOST_EVICTIONS_ELSEWHERE)
+        || (regions.metadata().node(host).freeBytes() < expected
+            && System.nanoTime() - since < FIGURES_NANOS)) {
+      pause();
+    }
+    return true;
+  }
+
+  private void pause() {
+    try {
+      Thread.sleep(MOVING_PAUSE_MILLIS);
+    } catch (InterruptedException e) {
+      throw new FsException(
+          Errno.EINTR, "interrupted while file " + inode + " waits for memory", e);
     }
   }
 
@@ -78,11 +146,7 @@ final class Growth {
     while (layout.wanted() == 1
         && layout.isReplicated()
         && System.nanoTime() - since < MOVING_NANOS) {
-      try {
-        Thread.sleep(MOVING_PAUSE_MILLIS);
-      } catch (InterruptedException e) {
-        throw new FsException(Errno.EINTR, "interrupted while file " + inode + " moves", e);
-      }
+      pause();
       layout = layoutNow();
     }
     return layout;

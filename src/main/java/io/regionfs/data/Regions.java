@@ -147,7 +147,7 @@ public interface Regions extends AutoCloseable {
 
   /**
    * Whether this host has so little memory left that an ordinary file can use it up, while another
-   * host could take the rest.
+   * host could take the rest, or files could be evicted.
    */
   default boolean isSoonOutgrown() {
     return false;

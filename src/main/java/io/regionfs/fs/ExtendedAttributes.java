@@ -47,6 +47,7 @@ final class ExtendedAttributes {
   private final HomeAttribute homes;
   private final ReplicasAttribute replicas;
   private final StripeAttribute stripes;
+  private final EvictionAttributes eviction;
   private final SealAttribute seals;
 
   /**
@@ -65,6 +66,7 @@ final class ExtendedAttributes {
     this.homes = new HomeAttribute(metadata, regions, self);
     this.replicas = new ReplicasAttribute(metadata, regions);
     this.stripes = new StripeAttribute(metadata);
+    this.eviction = new EvictionAttributes(metadata);
     this.refresh = refresh;
     this.metadata = metadata;
     this.self = self;
@@ -78,6 +80,7 @@ final class ExtendedAttributes {
       case HOME -> homes.get(inode);
       case REPLICAS -> replicas.get(inode);
       case STRIPE -> stripes.get(inode);
+      case Metadata.EVICT, Metadata.TTL, Metadata.PINNED -> eviction.get(inode, plain(text));
       case Metadata.SEALED -> seals.get(inode);
       case LIFETIME -> exports.lifetime(inode);
       case EXPORTER -> exports.exporter(inode);
@@ -118,6 +121,8 @@ final class ExtendedAttributes {
       case HOME -> homes.set(inode, value, flags);
       case REPLICAS -> replicas.set(inode, value, flags);
       case STRIPE -> stripes.set(inode, value, flags);
+      case Metadata.EVICT, Metadata.TTL, Metadata.PINNED ->
+          eviction.set(inode, plain(text(name)), value, flags, caller);
       case Metadata.SEALED -> seals.set(inode, value);
       default -> {
         requireChangeable(name);
@@ -131,6 +136,8 @@ final class ExtendedAttributes {
       case HOME -> homes.remove(inode);
       case REPLICAS -> replicas.remove(inode);
       case STRIPE -> stripes.remove(inode);
+      case Metadata.EVICT, Metadata.TTL, Metadata.PINNED ->
+          eviction.remove(inode, plain(text(name)));
       case Metadata.SEALED -> seals.remove(inode);
       default -> {
         requireChangeable(name);

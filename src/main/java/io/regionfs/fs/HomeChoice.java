@@ -49,6 +49,11 @@ final class HomeChoice {
     };
   }
 
+  boolean lends(NodeId host) {
+    return metadata.recentNodes().stream()
+        .anyMatch(node -> node.id().equals(host) && node.isLender());
+  }
+
   private NodeId here() {
     return regions.hasRoom() ? self : emptiest();
   }

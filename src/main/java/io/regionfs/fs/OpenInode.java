@@ -428,8 +428,8 @@ final class OpenInode {
   }
 
   /**
-   * Explains a failure of the region: returns ESTALE if the file has ended, otherwise the failure
-   * itself.
+   * Explains a failure of the region: returns ESTALE if the file has ended, ENOENT if it was
+   * evicted with its host, otherwise the failure itself.
    *
    * @param ended asks the service whether the file has ended
    */
@@ -447,6 +447,10 @@ final class OpenInode {
       if (ended.test(id)) {
         region.end();
         return region.endedFailure();
+      }
+      if (metadata.evictions().hasVanished(id)) {
+        return new FsException(
+            Errno.ENOENT, "file " + id + " was evicted, as its host is lost", failure);
       }
     } catch (FsException e) {
       failure.addSuppressed(e);

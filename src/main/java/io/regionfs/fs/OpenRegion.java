@@ -322,6 +322,8 @@ final class OpenRegion {
       try {
         passed =
             policy.allows(layout.home(), write, regions.hasRoomToGrow())
+                    && !(write
+                        && metadata.evictions().isEvictable(id)) // the kernel would not evict
                     && !(writeOnly && regions.isSoonOutgrown())
                     && policy.hasDescriptor()
                 ? backingFile()

@@ -52,7 +52,8 @@ final class Placement {
     for (int attempt = 1; true; attempt++) {
       Wish wish = wishes.getOrDefault(parent, Wish.NONE);
       try {
-        NodeId home = choice.choose(wish.home);
+        NodeId oldest = wish.home.isEmpty() ? metadata.evictions().homeOfNewFile(parent) : null;
+        NodeId home = oldest != null && choice.lends(oldest) ? oldest : choice.choose(wish.home);
         return make.apply(file.at(layout(file, wish.stripe, home), wish.home, wish.stripe));
       } catch (FsException e) {
         if (e.errno() != Errno.EREMCHG || attempt == MOST_ATTEMPTS) {

@@ -6,6 +6,7 @@ import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
+import io.regionfs.meta.EvictionCalls;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.NewInode;
 import io.regionfs.model.AttributeChange;
@@ -36,6 +37,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private static final byte[] CAPABILITY = "security.capability".getBytes(StandardCharsets.UTF_8);
 
   private final Metadata metadata;
+  private final EvictionCalls evictions;
   private final Regions regions;
   private final NodeId self;
   private final PassthroughPolicy policy;
@@ -70,6 +72,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       Metadata metadata, Regions regions, NodeId self, FsOptions options, NodeLease lease) {
     this.lease = lease;
     this.metadata = metadata;
+    this.evictions = metadata.evictions();
     this.regions = regions;
     this.self = self;
     this.policy = new PassthroughPolicy(self, options.passThrough());
@@ -238,6 +241,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public OpenFile open(InodeId inode, int flags, Caller caller) {
     OpenFlags wanted = OpenFlags.of(flags);
+    evictions.opened(inode); // first, so that the answer to a recall cannot miss it
     OpenFile file = open(inode, wanted, caller);
     if (wanted.truncate()) {
       try {

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Commands {
   private static final long REJOIN_PAUSE_MILLIS = 100;
+  private static final int MOST_QUOTA_ATTEMPTS = 100;
 
   private final LeaderCalls calls;
   private final NodeCache cache;
@@ -136,22 +137,18 @@ final class Commands {
 
   /**
    * If a quota has no room, the service recalls unused allowances, and hears what nodes have
-   * removed in delegated directories, before it answers. So it is asked once more.
+   * removed in delegated directories, before it answers. So it is asked once more, and again while
+   * it evicts files and others take their room first.
    */
   private Reply command(Request.Builder request) {
-    try {
-      return checked(request);
-    } catch (FsException e) {
-      if (e.errno() != Errno.EDQUOT) {
-        throw e;
+    for (int attempt = 1; true; attempt++) {
+      Reply reply = requesters.send(request, calls::commandAnswer);
+      boolean again = attempt == 1 || (reply.getMadeRoom() && attempt < MOST_QUOTA_ATTEMPTS);
+      if (reply.getErrno() != Errno.EDQUOT.code() || !again) {
+        return LeaderCalls.checked(reply);
       }
+      delegated.sync(); // an older service does not ask for it
     }
-    delegated.sync(); // an older service does not ask for it
-    return checked(request);
-  }
-
-  private Reply checked(Request.Builder request) {
-    return LeaderCalls.checked(requesters.send(request, calls::commandAnswer));
   }
 
   /** Begins a request for the node that this client speaks for. */

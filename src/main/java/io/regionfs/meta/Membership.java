@@ -191,6 +191,7 @@ public final class Membership implements AutoCloseable {
             .setKnowsLayouts(true)
             .setStaysForCopies(true)
             .setOpensUnderLeases(true)
+            .setKnowsEviction(true)
             .setIncarnation(incarnation)
             .setVersion(Release.version());
     if (identity.origin != null) {
@@ -333,6 +334,7 @@ public final class Membership implements AutoCloseable {
 
   private void renew(Supplier<Load> supplier, Listener listener) {
     Load load = supplier.get();
+    EvictionCalls evictions = metadata.evictions();
     Renew renew =
         Renew.newBuilder()
             .setNode(joined.getNode())
@@ -341,6 +343,7 @@ public final class Membership implements AutoCloseable {
             .setRegions(load.regions)
             .setFabric(load.fabric)
             .setQuotasVersion(quotasVersion)
+            .addAllRecentOpens(evictions.isActive() ? evictions.opens().takeSome() : List.of())
             .build();
     Request.Builder request = Request.newBuilder();
     request.getMembershipBuilder().setRenew(renew);
@@ -352,6 +355,7 @@ public final class Membership implements AutoCloseable {
     }
     RenewReply renewed = reply.getRenewed();
     metadata.nodesVersion(renewed.getNodesVersion());
+    evictions.renewed(renewed);
     if (renewed.hasQuotas() || !knowsQuotas) {
       learn(renewed.getQuotas(), listener);
     }

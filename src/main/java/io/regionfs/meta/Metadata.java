@@ -58,6 +58,23 @@ public interface Metadata extends AutoCloseable {
    */
   String REPLICAS = "regionfs.replicas";
 
+  /**
+   * The extended attribute of a directory that says whether files below it are removed to make
+   * room: {@link #EVICT_LRU} or {@link #OFF}. The nearest one counts.
+   */
+  String EVICT = "regionfs.evict";
+
+  String EVICT_LRU = "lru";
+  String OFF = "off";
+
+  /**
+   * As {@link #EVICT}, for removal by age: a {@link io.regionfs.model.TimeToLive} or {@link #OFF}.
+   */
+  String TTL = "regionfs.ttl";
+
+  /** A file with this extended attribute is never evicted, nor is one below a directory with it. */
+  String PINNED = "regionfs.pinned";
+
   /** ENOENT, ENOTDIR. */
   Attributes lookup(InodeId parent, Name name);
 
@@ -308,6 +325,9 @@ public interface Metadata extends AutoCloseable {
    * that the service has delegated to this node can be committed later than their method returned.
    */
   void sync();
+
+  /** This node's part in directories that evict. Makes no call. */
+  EvictionCalls evictions();
 
   /** The memory that all living nodes lend together. */
   Space space();

@@ -1,6 +1,7 @@
 package io.regionfs.meta;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.fs.FileSystem.ForgetListener;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -13,6 +14,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DirectoryPage;
+import io.regionfs.proto.EvictingDirectory;
 import io.regionfs.proto.FileCountsQuery;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileLock;
@@ -60,6 +62,7 @@ public final class MetadataClient implements Metadata {
   private final CachedQueries queries;
   private final PartialLeases partial = new PartialLeases(cache, this::answer);
   private final LockCalls locks;
+  private final EvictionCalls evictions = new EvictionCalls(this::call);
 
   private final KnownNodes known = new KnownNodes(this::tryToListNodes, this::nodes);
 
@@ -78,6 +81,10 @@ public final class MetadataClient implements Metadata {
     this.locks = new LockCalls(commands);
     this.queries =
         new CachedQueries(cache, this::answer, inode -> commands.delegated().holds(inode));
+  }
+
+  private Reply call(Operation.Builder operation) {
+    return calls.command(commands.request().setOperation(operation));
   }
 
   private Reply answer(Query.Builder query) {
@@ -144,13 +151,16 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public Attributes create(NewInode inode) {
-    if (!inode.open()) {
-      return attributes(commands.send(Operations.create(inode), inode.parent()));
-    }
-    return attributes(
-        partial.create(
-            () ->
-                commands.sendAsMember(node -> Operations.createOpen(inode, node), inode.parent())));
+    Reply reply =
+        inode.open()
+            ? partial.create(
+                () ->
+                    commands.sendAsMember(
+                        node -> Operations.createOpen(inode, node), inode.parent()))
+            : commands.send(Operations.create(inode), inode.parent());
+    Attributes made = attributes(reply);
+    evictions.learn(reply, inode.parent(), made.inode());
+    return made;
   }
 
   @Override
@@ -195,8 +205,12 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public Attributes open(InodeId inode, boolean write) {
-    return attributes(
-        commands.sendAsMember(node -> Operations.open(inode, node, write), write ? inode : null));
+    Reply reply =
+        commands.sendAsMember(node -> Operations.open(inode, node, write), write ? inode : null);
+    if (write) {
+      evictions.learn(reply, inode);
+    }
+    return attributes(reply);
   }
 
   @Override
@@ -544,6 +558,19 @@ public final class MetadataClient implements Metadata {
     return new AllowanceCalls(commands, this::ask, home, mount::delegated);
   }
 
+  @Override
+  public EvictionCalls evictions() {
+    return evictions;
+  }
+
+  /** The directories that evict. An older service has none. */
+  public List<EvictingDirectory> evictingDirectories() {
+    Reply reply = answer(Query.newBuilder().setEvictingDirectories(PING));
+    return reply.getErrno() == Errno.EINVAL.code()
+        ? List.of()
+        : LeaderCalls.checked(reply).getEvictingDirectories().getDirectoriesList();
+  }
+
   /** All quotas, first those of directories. */
   public QuotaReport quotas() {
     return QuotaReport.of(query -> ask(Query.newBuilder().setQuotas(query)).getQuotas());
@@ -561,7 +588,7 @@ public final class MetadataClient implements Metadata {
     return new DelegatedDirectories.Service() {
       @Override
       public Reply send(Operation.Builder operation) {
-        return calls.command(commands.request().setOperation(operation));
+        return call(operation);
       }
 
       @Override

@@ -25,6 +25,7 @@ import java.util.function.Supplier;
 public final class RecallHandler implements RpcHandler, AutoCloseable {
   private final NodeCache cache;
   private final LeasedOpens opens;
+  private final RecentOpens recentOpens;
   private final LockCalls locks;
   private final Supplier<DelegatedDirectories> delegated;
   private final ExecutorService executor =
@@ -38,6 +39,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
   public RecallHandler(MetadataClient metadata) {
     this.cache = metadata.cache();
     this.opens = metadata.leasedOpens();
+    this.recentOpens = metadata.evictions().opens();
     this.locks = metadata.locks();
     this.delegated = metadata::delegated;
   }
@@ -89,7 +91,11 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
       return;
     }
     List<Long> open = recall.getAll() ? opens.reportAll() : opens.report(inodes);
-    responder.reply(Reply.newBuilder().addAllLeasedOpens(open).build());
+    responder.reply(
+        Reply.newBuilder()
+            .addAllLeasedOpens(open)
+            .addAllRecentOpens(recentOpens.take(inodes))
+            .build());
   }
 
   /** Refuses all further recalls. Close the {@link Membership} first. */

@@ -14,6 +14,7 @@ import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.Grant;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
+import io.regionfs.proto.RecentOpen;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcTransport;
@@ -26,6 +27,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -321,6 +323,13 @@ final class CacheLeases implements AutoCloseable {
     return reply.toBuilder()
         .setGrant(Grant.newBuilder().setTerm(term).addAllInodes(granted))
         .build();
+  }
+
+  /** See {@link Recaller#onRecentOpens}. */
+  void onRecentOpens(Consumer<List<RecentOpen>> listener) {
+    if (recaller != null) {
+      recaller.onRecentOpens(listener);
+    }
   }
 
   /** See {@link RemovalFences#guard}. */

@@ -36,6 +36,7 @@ final class LeaderState implements AutoCloseable {
   private final DelegationRecalls delegations;
   private final AllowanceRecalls allowances;
   private final AbsentHolders absent;
+  private final Evictions evictions;
   private final AcquisitionPolicy acquisitions;
   private final Replica replica;
   private final InstantSource wall;
@@ -93,6 +94,9 @@ final class LeaderState implements AutoCloseable {
             opens,
             nodes,
             this::lookForUnsettled);
+    this.evictions =
+        new Evictions(
+            replica, new Evictions.Parts(proposals, caches, delegations, leases), nodes, wall);
     this.clients = new ClientLeases(options.sessionLease(), replica, proposals, clocks.lease());
   }
 
@@ -119,6 +123,10 @@ final class LeaderState implements AutoCloseable {
     return caches;
   }
 
+  Evictions evictions() {
+    return evictions;
+  }
+
   AbsentHolders absent() {
     return absent;
   }
@@ -138,15 +146,20 @@ final class LeaderState implements AutoCloseable {
     if (request.getOperation().hasRequestAllowance()) {
       return allowance(request);
     }
+    if (Evictions.answers(request.getOperation())) {
+      return evictions.answer(request.getOperation());
+    }
     if (ReadReports.isReport(request.getOperation())) {
       return reportReads(request);
     }
-    return caches.command(
-        request,
-        () ->
-            request.getOperation().hasAcquire()
-                ? acquire(request)
-                : propose(request, request.getOperation()));
+    return caches
+        .command(
+            request,
+            () ->
+                request.getOperation().hasAcquire()
+                    ? acquire(request)
+                    : propose(request, request.getOperation()))
+        .thenApply(reply -> evictions.marked(request, reply));
   }
 
   /** If no access time moves, nothing is written to the log. */
@@ -184,8 +197,25 @@ final class LeaderState implements AutoCloseable {
     return replica.<Boolean>read(n -> n.quotaHolders().lacksRoom(operation.getRequestAllowance()))
         ? allowances
             .makeRoomFor(operation)
-            .thenCompose(made -> proposals.propose(request, operation))
-        : proposals.propose(request, operation);
+            .thenCompose(returned -> evictions.makeRoomFor(operation))
+            .thenCompose(made -> proposeAllowance(request, made))
+        : proposeAllowance(request, evictions.isNeeded());
+  }
+
+  /**
+   * @param mayEvict whether a home that gets too little is to ask again. Another one has then taken
+   *     the room first.
+   */
+  private CompletableFuture<Reply> proposeAllowance(Request request, boolean mayEvict) {
+    return proposals
+        .propose(request, request.getOperation())
+        .thenApply(
+            reply ->
+                mayEvict && reply.hasAllowance()
+                    ? reply.toBuilder()
+                        .setAllowance(reply.getAllowance().toBuilder().setOthersAhead(true))
+                        .build()
+                    : reply);
   }
 
   /** Proposes a command that its caller may give. */
@@ -249,12 +279,16 @@ final class LeaderState implements AutoCloseable {
   }
 
   /**
-   * Holds back EDQUOT until nodes have returned their unused allowances; the client then asks once
-   * more. Holds back a change of limits until no node works under the earlier ones.
+   * Holds back EDQUOT until nodes have returned their unused allowances, and files were evicted;
+   * the client then asks again. Holds back a change of limits until no node works under the earlier
+   * ones.
    */
   private CompletableFuture<Reply> afterQuotaRecalls(int asker, Operation operation, Reply reply) {
     if (reply.getErrno() == Errno.EDQUOT.code()) {
-      return allowances.makeRoomFor(operation).thenApply(made -> reply);
+      return allowances
+          .makeRoomFor(operation)
+          .thenCompose(returned -> evictions.makeRoomFor(operation))
+          .thenApply(made -> reply.toBuilder().setMadeRoom(made).build());
     }
     boolean changedLimits =
         reply.getErrno() == 0
@@ -307,6 +341,7 @@ final class LeaderState implements AutoCloseable {
     }
     caches.changed(command, reply, changes);
     opens.applied(command, reply);
+    evictions.applied(command, reply, changes);
     if (lockNotices != null) {
       lockNotices.applied(changes);
     }
@@ -341,6 +376,7 @@ final class LeaderState implements AutoCloseable {
   /** Ends the term: pending replies fail with {@link ReplicatedLog.NotLeading}. Does not wait. */
   @Override
   public void close() {
+    evictions.close();
     delegations.close();
     allowances.close();
     caches.close();

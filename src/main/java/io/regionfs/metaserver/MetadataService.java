@@ -174,6 +174,7 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
       leading = next;
       LOG.info("Leads in term {}", now.term());
       next.lookForUnsettled();
+      next.evictions().start();
     }
   }
 

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver;
 
 import io.regionfs.proto.Recall;
+import io.regionfs.proto.RecentOpen;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.threads.DaemonThreads;
@@ -10,6 +11,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,6 +37,8 @@ final class Recaller implements AutoCloseable {
   private final ExecutorService executor =
       Executors.newCachedThreadPool(DaemonThreads.numbered("recall"));
 
+  private volatile Consumer<List<RecentOpen>> recentOpens = opens -> {};
+
   Recaller(
       long term,
       RecallTracker recalls,
@@ -48,6 +52,11 @@ final class Recaller implements AutoCloseable {
     this.nodes = nodes;
     this.opens = opens;
     this.clock = clock;
+  }
+
+  /** Sets who hears of the opens that answers list, before anything learns of the answer. */
+  void onRecentOpens(Consumer<List<RecentOpen>> listener) {
+    recentOpens = listener;
   }
 
   /** Starts the thread for a holder that has none yet, see {@link LeaseHolder#startCalling}. */
@@ -92,6 +101,7 @@ final class Recaller implements AutoCloseable {
       return false;
     }
     opens.open(node, reply.getLeasedOpensList());
+    recentOpens.accept(reply.getRecentOpensList());
     return true;
   }
 

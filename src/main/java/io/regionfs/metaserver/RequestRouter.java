@@ -111,6 +111,7 @@ final class RequestRouter {
       case SPACE ->
           barrier.thenApply(passed -> now.members().space(request.getQuery().getSpaceAt()));
       case NODES -> barrier.thenApply(passed -> now.members().list());
+      case EVICTING_DIRECTORIES -> barrier.thenApply(passed -> now.evictions().list());
       case SERVICE -> barrier.thenApply(passed -> report());
       case FILE_COUNTS ->
           barrier
@@ -126,6 +127,9 @@ final class RequestRouter {
     switch (operation.getOperationCase()) {
       case ADD_NODE, EXPIRE_NODE -> {
         return refuse(Errno.EINVAL, "members come and go by membership calls");
+      }
+      case EVICT -> {
+        return refuse(Errno.EINVAL, "files are evicted by the service");
       }
       case END_SESSIONS -> {
         return refuse(Errno.EINVAL, "sessions are ended by the service");
@@ -145,7 +149,9 @@ final class RequestRouter {
       case JOIN -> now.members().join(request);
       // The barrier prevents a replica that was deposed before the call from renewing a lease.
       case RENEW ->
-          Proposals.barrier(log).thenApply(passed -> now.members().renew(membership.getRenew()));
+          Proposals.barrier(log)
+              .thenApply(passed -> now.members().renew(membership.getRenew()))
+              .thenApply(reply -> now.evictions().renewed(membership.getRenew(), reply));
       case LEAVE -> now.members().leave(membership.getLeave());
       case MEMBERSHIP_NOT_SET -> refuse(Errno.EINVAL, "unknown membership call");
     };

@@ -5,6 +5,7 @@ import static io.regionfs.model.ProtectedInode.READ;
 import static io.regionfs.model.ProtectedInode.WRITE;
 
 import io.regionfs.model.AttributeChange.TimeChange;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +21,10 @@ public final class PermissionRules {
   private static final int GROUP_MAY_EXECUTE = 010;
   private static final int RENAME_NOREPLACE = 1;
   private static final int RENAME_EXCHANGE = 2;
+
+  /** Attributes of a directory that decide whether files below it go, with its owner's rights. */
+  private static final Set<String> REMOVING_FILES =
+      Set.of("regionfs.evict", "regionfs.ttl", "regionfs.pinned");
 
   private final Inodes inodes;
   private final Credentials who;
@@ -192,7 +197,8 @@ public final class PermissionRules {
     } else if (name.startsWith("trusted.") || name.startsWith("security.")) {
       administered(inode, name);
     } else {
-      if (inode.type() == FileType.DIRECTORY && (inode.mode() & STICKY) != 0) {
+      if (inode.type() == FileType.DIRECTORY
+          && ((inode.mode() & STICKY) != 0 || REMOVING_FILES.contains(name))) {
         owned(inode);
       }
       access(inode, WRITE);

@@ -23,6 +23,9 @@ public interface FileHomes {
    */
   FileGroups filesHere(long after);
 
+  /** Has those of the files that this host has lost evicted that may be. */
+  void evictLost(List<InodeId> files);
+
   /** Whether a node's lease is valid. */
   boolean isAlive(NodeId node);
 

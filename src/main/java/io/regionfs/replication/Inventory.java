@@ -34,7 +34,8 @@ import org.slf4j.LoggerFactory;
  * these files, which repair them. The comparison is repeated while anything is lost.
  *
  * <p>The result is only a report. Nothing is given up because of it: a receiver checks each file
- * itself, and the service's lists stay as they are in case the memory comes back.
+ * itself, and the service's lists stay as they are in case the memory comes back. The exception are
+ * files in directories that evict.
  */
 public final class Inventory implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Inventory.class);
@@ -99,6 +100,7 @@ public final class Inventory implements AutoCloseable {
         return;
       }
       report();
+      hosts.homes().evictLost(List.copyOf(found.keySet()));
     } catch (FsException e) {
       LOG.warn("What this host has lost is not known yet: {}", e.getMessage());
     }

@@ -684,6 +684,10 @@ public final class LentMemory implements Regions {
     this.draining = draining;
   }
 
+  public boolean isDraining() {
+    return draining;
+  }
+
   /** Some of the files of which this host has bytes, as their home or as a copy. */
   public List<InodeId> someFiles(int most) {
     return Stream.concat(regions.keySet().stream(), held.all().keySet().stream())

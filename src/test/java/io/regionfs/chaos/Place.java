@@ -16,9 +16,10 @@ enum Place {
 
   List<Work> works() {
     return switch (this) {
-      case COPIED -> List.copyOf(EnumSet.complementOf(EnumSet.of(Work.ATOMIC, Work.FILL)));
+      case COPIED ->
+          List.copyOf(EnumSet.complementOf(EnumSet.of(Work.ATOMIC, Work.FILL, Work.EVICT)));
       case PLAIN -> List.copyOf(EnumSet.range(Work.APPEND, Work.CACHED));
-      case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL);
+      case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL, Work.EVICT);
       case STRIPED -> List.of(Work.APPEND, Work.BLOCKS);
     };
   }

@@ -152,6 +152,12 @@ final class Round {
     if (job.work() == Work.FILL) {
       limit(job.in(top(1)), QuotaCheck.MOST_PAGES * QuotaCheck.PAGE_BYTES, QuotaCheck.MOST_FILES);
     }
+    if (job.work() == Work.EVICT) {
+      Path cache = Files.createDirectory(job.in(top(1)).resolve("cache"));
+      Files.createDirectory(cache.resolveSibling("kept"));
+      set(cache, "evict", "lru");
+      limit(cache, EvictionCheck.MOST_BYTES, EvictionCheck.MOST_FILES);
+    }
   }
 
   private static void set(Path directory, String attribute, String value) throws IOException {
@@ -179,7 +185,7 @@ final class Round {
   }
 
   private static boolean isSpread(Job job) {
-    return job.place() == Place.STRIPED || job.work() == Work.FILL;
+    return job.place() == Place.STRIPED || job.work() == Work.FILL || job.work() == Work.EVICT;
   }
 
   private List<Path> withHome(int host, List<Path> paths)
@@ -230,6 +236,10 @@ final class Round {
   /** A lost file gives EIO, and never other bytes than were written. */
   private void checkLost(Job job, PowerLoss loss) throws IOException, InterruptedException {
     List<Call> calls = loss.ofLostFile(crew.calls(job));
+    if (job.work() == Work.EVICT) {
+      report.checked(job, calls, job.work().check().findings(calls));
+      return;
+    }
     if (job.work() == Work.FILL) { // lost pages do not count any more
       calls =
           calls.stream()

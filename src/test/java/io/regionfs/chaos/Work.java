@@ -15,7 +15,8 @@ enum Work {
   UNHELD("words stored in a mapping without a descriptor, and read"),
   ATOMIC("atomic additions to a region"),
   CACHED("reads and changes of files that hosts cache"),
-  FILL("files made and removed at the limit of a quota");
+  FILL("files made and removed at the limit of a quota"),
+  EVICT("files made, read and moved out in a full directory that evicts");
 
   /** Bytes from one block to the next. So the 32 blocks lie in eight stripes. */
   static final int BLOCK_SPACING = 16 << 10;
@@ -41,12 +42,13 @@ enum Work {
       case COUNTER, MAPPED, ATOMIC -> new CounterCheck();
       case CACHED -> new CachedCheck();
       case FILL -> new QuotaCheck();
+      case EVICT -> new EvictionCheck();
     };
   }
 
   /** Whether its programs use a directory and not a file. */
   boolean usesDirectory() {
-    return this == NAMES || this == REGISTERS || this == CACHED || this == FILL;
+    return this == NAMES || this == REGISTERS || this == CACHED || this == FILL || this == EVICT;
   }
 
   /** The program that does it through a mount. */
@@ -70,7 +72,7 @@ enum Work {
       case NAMES, CACHED -> List.of("ls", path.toString());
       case REGISTERS ->
           List.of("sh", "-c", "find \"$0\" -type l -printf '%P %l\\n' | sort", path.toString());
-      case FILL ->
+      case FILL, EVICT ->
           List.of("sh", "-c", "find \"$0\" -type f -printf '%P %s\\n' | sort", path.toString());
       default -> List.of("cat", path.toString());
     };

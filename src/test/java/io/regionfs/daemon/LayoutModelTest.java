@@ -46,19 +46,43 @@ class LayoutModelTest {
   void filesAgreeWithTheModel(long seed, @TempDir Path directory) throws Exception {
     try (InProcessCluster cluster = new InProcessCluster()) {
       LayoutModel model = new LayoutModel(cluster, directory, seed);
-      try {
-        for (int i = 0; i < STEPS; i++) {
-          run(cluster, model::step);
-        }
-        run(cluster, model::finish);
-      } catch (ExecutionException e) {
-        Throwable cause = Objects.requireNonNull(e.getCause());
-        String report = report(seed, model.steps(), cause);
-        AssertionError failure =
-            cause instanceof TimedOut ? new TimedOut(report) : new AssertionError(report);
-        failure.addSuppressed(cause);
-        throw failure;
+      runAll(cluster, seed, model::step, model::finish, model.steps());
+    }
+  }
+
+  /** The settings of copies, stripes and the quota count. */
+  static LongStream seedsOfEviction() {
+    boolean chosen =
+        System.getProperty("regionfs.seed") != null
+            || Long.getLong("regionfs.seeds", Rounds.of(0, 1)) > 0;
+    return chosen ? seeds() : LongStream.of(3, 4);
+  }
+
+  @ParameterizedTest(name = "seed {0}")
+  @MethodSource("seedsOfEviction")
+  @Timeout(300)
+  void onlyFilesThatMayGoAreEvicted(long seed, @TempDir Path directory) throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster()) {
+      EvictionModel model = new EvictionModel(cluster, directory, seed);
+      runAll(cluster, seed, model::step, model::finish, model.steps());
+    }
+  }
+
+  private static void runAll(
+      InProcessCluster cluster, long seed, Step step, Step finish, List<String> steps)
+      throws InterruptedException {
+    try {
+      for (int i = 0; i < STEPS; i++) {
+        run(cluster, step);
       }
+      run(cluster, finish);
+    } catch (ExecutionException e) {
+      Throwable cause = Objects.requireNonNull(e.getCause());
+      String report = report(seed, steps, cause);
+      AssertionError failure =
+          cause instanceof TimedOut ? new TimedOut(report) : new AssertionError(report);
+      failure.addSuppressed(cause);
+      throw failure;
     }
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.EvictionCalls;
 import io.regionfs.meta.FileLayouts;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
@@ -247,6 +248,9 @@ final class MovingHomes implements AutoCloseable {
     }
 
     @Override
+    public void evictLost(List<InodeId> files) {}
+
+    @Override
     public boolean isAlive(NodeId node) {
       return home(node).alive;
     }
@@ -352,6 +356,7 @@ final class MovingHomes implements AutoCloseable {
                   case "node" -> node(home((NodeId) arguments[0]));
                   case "recentNodes" -> frozen != null ? frozen : livingNodes();
                   case "sync" -> null;
+                  case "evictions" -> new EvictionCalls(operation -> Reply.getDefaultInstance());
                   case "changeLayout" ->
                       changeLayout((InodeId) arguments[0], (Layout) arguments[1]);
                   case "attributes" -> attributes((InodeId) arguments[0]);

@@ -109,8 +109,17 @@ final class CallerCheck implements PermissionRules.Inodes {
     if (inode == null) {
       throw new FsException(Errno.ENOENT, "no inode " + id);
     }
+    return protectedInode(inode);
+  }
+
+  static ProtectedInode protectedInode(Inode inode) {
     return new ProtectedInode(
-        id, Messages.type(inode.type()), inode.mode(), inode.uid, inode.gid, () -> acl(inode));
+        new InodeId(inode.id),
+        Messages.type(inode.type()),
+        inode.mode(),
+        inode.uid,
+        inode.gid,
+        () -> acl(inode));
   }
 
   private static byte[] acl(Inode inode) {

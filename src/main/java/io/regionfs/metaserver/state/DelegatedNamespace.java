@@ -125,8 +125,11 @@ public final class DelegatedNamespace {
       case SET_XATTR ->
           knows(operation.getSetXattr().getInode())
               && !operation.getSetXattr().getName().equals(PlacementXattrs.REPLICAS)
-              && !operation.getSetXattr().getName().equals(PlacementXattrs.STRIPE);
-      case REMOVE_XATTR -> knows(operation.getRemoveXattr().getInode());
+              && !operation.getSetXattr().getName().equals(PlacementXattrs.STRIPE)
+              && !EvictionRule.isAttribute(operation.getSetXattr().getName());
+      case REMOVE_XATTR ->
+          knows(operation.getRemoveXattr().getInode())
+              && !EvictionRule.isAttribute(operation.getRemoveXattr().getName());
       case OPEN -> knows(operation.getOpen().getInode());
       case CLOSE -> knows(operation.getClose().getInode());
       case CLOSE_FILES ->

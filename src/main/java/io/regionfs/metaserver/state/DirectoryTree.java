@@ -35,8 +35,8 @@ final class DirectoryTree {
   /**
    * Returns the tree, or null if it is too large or if the service has to know what happens there:
    * another node has a file open, a file has locks or further names or ends with a process, or only
-   * its home knows its size, or it is striped. Files with backups need a node that replicates its
-   * journal.
+   * its home knows its size, or it is striped or may be evicted. Files with backups need a node
+   * that replicates its journal.
    *
    * @param orHeld whether parts of it may be delegated to the node already
    */
@@ -97,6 +97,7 @@ final class DirectoryTree {
         && named
         && !inodes.delegations().isDelegated(inode.id)
         && PlacementXattrs.stripe(inode).isEmpty()
+        && !(inode instanceof Directory directory && EvictionRule.of(inodes, directory).applies())
         && !inode.layout().hasSeveralParts()
         && inodes.exports().find(inode.id) == null;
   }

@@ -20,7 +20,7 @@ public final class EndangeredFiles {
   public static boolean mayExist(Operation operation) {
     return switch (operation.getOperationCase()) {
       case REMOVE -> !operation.getRemove().getDirectory();
-      case RENAME, LINK, ACQUIRE, END_EXPORT -> true;
+      case RENAME, LINK, ACQUIRE, END_EXPORT, EVICT -> true;
       default -> false;
     };
   }
@@ -41,6 +41,8 @@ public final class EndangeredFiles {
       }
       case LINK -> add(files, inodes.find(operation.getLink().getInode()));
       case END_EXPORT -> add(files, inodes.find(operation.getEndExport()));
+      case EVICT ->
+          operation.getEvict().getVictimsList().forEach(victim -> files.add(victim.getInode()));
       case ACQUIRE -> {
         if (inodes.find(operation.getAcquire().getDirectory()) instanceof Directory top) {
           DirectoryTree.whole(inodes, top).numbers().forEach(id -> add(files, inodes.find(id)));

@@ -205,6 +205,16 @@ class Inode {
     return ctime;
   }
 
+  /** When the file was made or last written. Times that a program has set do not make it older. */
+  final long writtenAt() {
+    return Math.max(btime, Math.min(mtime, ctime));
+  }
+
+  /** When the file was last written or read, as far as its times show it. */
+  final long usedAt(long now) {
+    return Math.min(now, Math.max(writtenAt(), atime <= now ? atime : 0));
+  }
+
   /** The memory that the home uses for the file, as it reported last. */
   final long allocatedBytes() {
     return allocatedBytes;

@@ -35,6 +35,7 @@ public final class Inodes {
   private final Interner<Xattrs> sharedXattrs = new Interner<>();
   private final Interner<ByteString> sharedBytes = new Interner<>();
   private final Exports exports = new Exports();
+  private final NavigableSet<Long> evicting = new TreeSet<>();
   private final Quotas quotas = new Quotas();
   private final Delegations delegations = new Delegations(quotas.hosts());
   private @Nullable Set<Long> removed;
@@ -57,6 +58,11 @@ public final class Inodes {
 
   Exports exports() {
     return exports;
+  }
+
+  /** The directories that are {@link EvictionRule#isTop}. The set is derived from the inodes. */
+  NavigableSet<Long> evicting() {
+    return evicting;
   }
 
   public Delegations delegations() {
@@ -219,6 +225,11 @@ public final class Inodes {
       boolean small = xattrs.totalBytes() <= MAX_SHARED_BYTES;
       inode.xattrs = small ? sharedXattrs.of(xattrs) : xattrs;
     }
+    if (EvictionRule.isTop(inode)) {
+      evicting.add(inode.id);
+    } else if (inode.isDirectory()) {
+      evicting.remove(inode.id);
+    }
   }
 
   /**
@@ -285,6 +296,7 @@ public final class Inodes {
       removed.add(inode.id);
     }
     exports.remove(inode.id);
+    evicting.remove(inode.id);
     delegations.remove(inode.id);
     quotas.removed(inode);
     layouts.remove(inode.layout());

@@ -102,6 +102,7 @@ final class NameCommands {
             && (create.getReplicatesJournal() || !JournalBackupCommands.concern(inode))
             && (create.getKnowsSeals() || !Seals.concern(inode))
             && PlacementXattrs.stripe(inode).isEmpty()
+            && !EvictionRule.of(inodes, parent).applies()
         ? delegated(inode, create, reply)
         : reply;
   }

@@ -43,6 +43,8 @@ public final class NamedInodes {
       case SALVAGE ->
           operation.getSalvage().getFilesList().stream().map(SalvagedFile::getInode).toList();
       case SET_QUOTA -> List.of(operation.getSetQuota().getDirectory());
+      // Eviction leaves out what is delegated.
+      case EVICT, MAKE_ROOM, LOST_BYTES, UNREADABLE -> List.of();
       // These begin, carry on and end delegations.
       case ACQUIRE, DELEGATED, RESERVE_INODES -> List.of();
       // Only the service keeps what counts for quotas, and which bytes a home still has to free.

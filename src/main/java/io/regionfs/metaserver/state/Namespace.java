@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.Acquire;
@@ -164,7 +165,10 @@ public final class Namespace {
       case LOCK, CANCEL_LOCK, END_LOCKS -> locks.run(operation);
       case EXPORT_FILE -> exports.export(operation.getExportFile());
       case END_EXPORT -> exports.end(operation.getEndExport(), now);
-      case SET_XATTR -> inodeCommands.setXattr(operation.getSetXattr(), now);
+      case SET_XATTR -> {
+        EvictCommand.checkNodes(nodes, operation.getSetXattr());
+        yield inodeCommands.setXattr(operation.getSetXattr(), now);
+      }
       case REMOVE_XATTR -> inodeCommands.removeXattr(operation.getRemoveXattr(), now);
       case ADD_NODE -> addNode(operation.getAddNode(), now);
       case EXPIRE_NODE -> expireNode(operation.getExpireNode().getNode(), now);
@@ -186,7 +190,9 @@ public final class Namespace {
       case REPAIR_QUOTAS -> QuotaCheck.run(inodes, true);
       case REQUEST_ALLOWANCE -> allowances.request(operation.getRequestAllowance());
       case SALVAGE -> new SalvageCommand(inodes, names).run(operation.getSalvage(), now);
-      case OPERATION_NOT_SET -> FixedReplies.refusal(Errno.EINVAL, "unknown operation");
+      case EVICT -> EvictCommand.run(inodes, operation.getEvict(), now);
+      case MAKE_ROOM, LOST_BYTES, UNREADABLE, OPERATION_NOT_SET ->
+          FixedReplies.refusal(Errno.EINVAL, "unknown operation");
     };
   }
 
@@ -355,6 +361,22 @@ public final class Namespace {
   public boolean isSettled(long id) {
     Inode inode = inodes.find(id);
     return inode != null && !inode.isAtHome();
+  }
+
+  /** Whether the inode has no name and no open any more. */
+  public boolean isGone(long id) {
+    return inodes.find(id) == null;
+  }
+
+  public boolean isSealed(long id) {
+    Inode inode = inodes.find(id);
+    return inode != null && Seals.isSealed(inode);
+  }
+
+  /** {@link Layout#NONE} unless the inode is a file. */
+  public Layout layoutOf(long id) {
+    Inode inode = inodes.find(id);
+    return inode == null ? Layout.NONE : inode.layout();
   }
 
   public boolean countsForQuota(long id) {

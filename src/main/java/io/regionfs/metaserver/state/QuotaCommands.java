@@ -243,7 +243,7 @@ final class QuotaCommands {
    * What an inode is with all that is below it. EXDEV if that is too much to move at once, or if a
    * file among it has a name elsewhere.
    */
-  private Use size(Inode top) {
+  Use size(Inode top) {
     Use size = quotas.use(top);
     Map<Inode, Integer> names = new HashMap<>();
     noteName(top, names);

@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Lists the quotas with their use, and with the paths of the directories. */
@@ -45,7 +46,7 @@ final class QuotaList {
   }
 
   private Reply list(List<Quota> quotas, boolean more) {
-    findNames(quotas);
+    findNames(quotas.stream().map(quota -> quota.directory).toList());
     io.regionfs.proto.QuotaList.Builder list =
         io.regionfs.proto.QuotaList.newBuilder().setMore(more);
     for (Quota quota : quotas) {
@@ -55,11 +56,18 @@ final class QuotaList {
     return Reply.newBuilder().setQuotas(list).build();
   }
 
+  /** The paths of directories from the root. */
+  static Map<Long, ByteString> paths(Inodes inodes, List<Long> directories) {
+    QuotaList list = new QuotaList(inodes);
+    list.findNames(directories);
+    return directories.stream().collect(Collectors.toMap(id -> id, list::path));
+  }
+
   /** Searches each directory once, however many of the names are in it. */
-  private void findNames(List<Quota> quotas) {
+  private void findNames(List<Long> directories) {
     Map<Long, Set<Long>> wanted = new HashMap<>();
-    for (Quota quota : quotas) {
-      Directory directory = directory(quota.directory);
+    for (long wantedId : directories) {
+      Directory directory = directory(wantedId);
       while (directory != null
           && directory.parent != directory.id
           && wanted.computeIfAbsent(directory.parent, id -> new HashSet<>()).add(directory.id)) {

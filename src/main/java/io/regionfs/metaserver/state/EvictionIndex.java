@@ -1,0 +1,293 @@
+package io.regionfs.metaserver.state;
+
+import com.google.protobuf.ByteString;
+import io.regionfs.metaserver.state.Exports.Place;
+import io.regionfs.proto.Command;
+import io.regionfs.proto.Evict;
+import io.regionfs.proto.EvictingDirectories;
+import io.regionfs.proto.EvictingDirectory;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Rename;
+import io.regionfs.proto.Victim;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The files below directories that evict, in the order of their last opens. Only the leader has it,
+ * for one term: opens are not worth a commit. A file that has not been opened in the term is
+ * ordered by its access and modification times.
+ *
+ * <p>Commands on single files update the index as they are applied, and an {@link EvictionSweep}
+ * finds the rest. An outdated index costs order, never a file: see {@link EvictCommand}.
+ *
+ * <p>Safe for use by many threads. The monitor is taken after the replica's lock.
+ */
+public final class EvictionIndex {
+  static final Comparator<File> OLDEST_FIRST =
+      Comparator.<File>comparingLong(file -> file.opened).thenComparingLong(file -> file.inode);
+
+  private static final int MOST_LISTED = 200;
+
+  private final Map<Long, File> files = new HashMap<>();
+  private final Map<Long, Tree> trees = new TreeMap<>();
+
+  /** One file. Guarded by the index. */
+  static final class File {
+    final long inode;
+    List<Place> names = List.of();
+
+    /** In nanoseconds since 1970. */
+    long opened;
+
+    private long bytes;
+    private @Nullable Tree tree;
+
+    private File(long inode, long opened) {
+      this.inode = inode;
+      this.opened = opened;
+    }
+  }
+
+  /** The files that have the same {@link EvictionRule#top}. Guarded by the index. */
+  static final class Tree {
+    final long top;
+
+    /** Those that may be evicted to make room when they are closed. */
+    final NavigableSet<File> order = new TreeSet<>(OLDEST_FIRST);
+
+    /** The memory of the files in {@link #order}. */
+    long orderedBytes;
+
+    private final EvictingDirectory.Builder counts = EvictingDirectory.newBuilder();
+
+    private Tree(long top) {
+      this.top = top;
+    }
+  }
+
+  /** Whether any directory evicts or lets files expire. */
+  public static boolean isNeeded(Namespace names) {
+    return !names.inodes().evicting().isEmpty();
+  }
+
+  /** Whether files may be removed from this directory. */
+  public static boolean covers(Namespace names, long directory) {
+    return names.inodes().find(directory) instanceof Directory found
+        && EvictionRule.of(names.inodes(), found).applies();
+  }
+
+  public synchronized boolean contains(long inode) {
+    return files.containsKey(inode);
+  }
+
+  synchronized List<File> files() {
+    return List.copyOf(files.values());
+  }
+
+  /** The caller holds the monitor. */
+  Collection<Tree> trees() {
+    return trees.values();
+  }
+
+  /**
+   * Follows a command that was carried out.
+   *
+   * @return whether it may have changed the rules of directories, so that a sweep is due
+   */
+  public synchronized boolean applied(Namespace names, Command command, Changes changes) {
+    Inodes inodes = names.inodes();
+    Operation operation = command.getOperation();
+    if (operation.hasEvict()) {
+      count(operation.getEvict(), inodes);
+    }
+    boolean directories = false;
+    if (operation.hasRename()) { // first, so that a file keeps its place in the order
+      directories = renamed(inodes, operation.getRename(), names.lastStamp());
+    }
+    for (int i = 0; i < changes.count(); i++) {
+      File file = files.get(changes.inode(i));
+      if (file != null) {
+        refresh(inodes, file, directory -> EvictionRule.of(inodes, directory));
+      }
+      directories |=
+          (operation.hasSetXattr() || operation.hasRemoveXattr())
+              && inodes.find(changes.inode(i)) instanceof Directory;
+    }
+    long now = names.lastStamp();
+    switch (operation.getOperationCase()) {
+      case CREATE ->
+          named(inodes, operation.getCreate().getParent(), operation.getCreate().getName(), now);
+      case LINK ->
+          named(inodes, operation.getLink().getParent(), operation.getLink().getName(), now);
+      case OPEN -> {
+        if (command.getClientId() != 0) { // else the leader has only heard of an older open
+          opened(operation.getOpen().getInode(), now, 0);
+        }
+      }
+      default -> {}
+    }
+    return directories;
+  }
+
+  private void count(Evict evict, Inodes inodes) {
+    for (Victim victim : evict.getVictimsList()) {
+      File file = files.get(victim.getInode());
+      Inode inode = inodes.find(victim.getInode());
+      if (file != null && file.tree != null && (inode == null || inode.links == 0)) {
+        EvictingDirectory.Builder counts = file.tree.counts;
+        switch (evict.getReason()) {
+          case EVICT_REASON_ROOM -> counts.setEvicted(counts.getEvicted() + 1);
+          case EVICT_REASON_AGE -> counts.setExpired(counts.getExpired() + 1);
+          default -> counts.setLost(counts.getLost() + 1);
+        }
+      }
+    }
+  }
+
+  private boolean renamed(Inodes inodes, Rename rename, long now) {
+    Inode moved = inodeNamed(inodes, rename.getNewParent(), rename.getNewName());
+    Inode exchanged = inodeNamed(inodes, rename.getOldParent(), rename.getOldName());
+    named(inodes, rename.getNewParent(), rename.getNewName(), now);
+    named(inodes, rename.getOldParent(), rename.getOldName(), now);
+    return rename.getOldParent() != rename.getNewParent()
+        && (moved instanceof Directory || exchanged instanceof Directory);
+  }
+
+  private static @Nullable Inode inodeNamed(Inodes inodes, long parent, ByteString name) {
+    Entry entry = inodes.find(parent) instanceof Directory directory ? directory.find(name) : null;
+    return entry == null ? null : inodes.of(entry);
+  }
+
+  private void named(Inodes inodes, long directory, ByteString name, long now) {
+    if (inodes.find(directory) instanceof Directory parent) {
+      Entry entry = parent.find(name);
+      if (entry != null) {
+        boolean known = files.containsKey(entry.inode);
+        add(inodes, new Place(directory, entry), now, each -> EvictionRule.of(inodes, each));
+        File file = files.get(entry.inode);
+        if (!known && file != null && file.tree != null) {
+          file.tree.counts.setMisses(file.tree.counts.getMisses() + 1);
+        }
+      }
+    }
+  }
+
+  /** Adds a name, if it is one of a file that may be removed. */
+  synchronized void add(
+      Inodes inodes, Place place, long opened, Function<Directory, EvictionRule> rules) {
+    File file = files.computeIfAbsent(place.entry().inode, inode -> new File(inode, opened));
+    if (!file.names.contains(place)) {
+      file.names = Stream.concat(file.names.stream(), Stream.of(place)).toList();
+      Inode unused = refresh(inodes, file, rules);
+    }
+  }
+
+  /** Brings a file up to date. Returns its inode; null if it has left the index. */
+  synchronized @Nullable Inode refresh(
+      Inodes inodes, File file, Function<Directory, EvictionRule> rules) {
+    leaveTree(file);
+    Inode inode = inodes.find(file.inode);
+    List<Place> names = new ArrayList<>();
+    int evicting = 0;
+    long top = 0;
+    for (Place place : file.names) {
+      Directory parent = inode == null ? null : EvictCommand.parentOf(inodes, place, inode);
+      EvictionRule rule = parent == null ? EvictionRule.NONE : rules.apply(parent);
+      if (parent != null && inode != null && rule.covers(parent, inode)) {
+        names.add(place);
+        evicting += rule.evicts(parent, inode) ? 1 : 0;
+        top = rule.top();
+      }
+    }
+    file.names = List.copyOf(names);
+    if (inode == null || names.isEmpty() || !EvictCommand.isEvictable(inodes, inode)) {
+      file.names = List.of();
+      files.remove(file.inode, file);
+      return null;
+    }
+    file.bytes = inode.allocatedBytes();
+    Tree tree = trees.computeIfAbsent(top, Tree::new);
+    file.tree = tree;
+    tree.counts.setFiles(tree.counts.getFiles() + 1).setBytes(tree.counts.getBytes() + file.bytes);
+    if (evicting == inode.links && !EvictionRule.isPinned(inode)) {
+      tree.order.add(file);
+      tree.orderedBytes += file.bytes;
+    }
+    return inode;
+  }
+
+  private static void leaveTree(File file) {
+    Tree tree = file.tree;
+    if (tree != null) {
+      tree.counts
+          .setFiles(tree.counts.getFiles() - 1)
+          .setBytes(tree.counts.getBytes() - file.bytes);
+      tree.orderedBytes -= tree.order.remove(file) ? file.bytes : 0;
+      file.tree = null;
+    }
+  }
+
+  /** Forgets the counts of directories that evict no more. */
+  synchronized void dropUnusedTrees(Inodes inodes) {
+    trees
+        .values()
+        .removeIf(tree -> tree.counts.getFiles() == 0 && !inodes.evicting().contains(tree.top));
+  }
+
+  /**
+   * Notes opens of a file, if it is in the index.
+   *
+   * @param time of the last one, in nanoseconds since 1970
+   */
+  public synchronized void opened(long inode, long time, int hits) {
+    File file = files.get(inode);
+    Tree tree = file == null ? null : file.tree;
+    if (file != null && tree != null) {
+      tree.counts.setHits(tree.counts.getHits() + hits);
+      boolean ordered = tree.order.remove(file);
+      file.opened = Math.max(file.opened, time);
+      if (ordered) {
+        tree.order.add(file);
+      }
+    }
+  }
+
+  /** When the file was last opened; 0 if it is not in the index. */
+  public synchronized long openedAt(long inode) {
+    File file = files.get(inode);
+    return file == null ? 0 : file.opened;
+  }
+
+  /** The directories that evict, with their counts. */
+  public synchronized EvictingDirectories list(Namespace names) {
+    Inodes inodes = names.inodes();
+    List<Long> tops = inodes.evicting().stream().limit(MOST_LISTED).toList();
+    Map<Long, ByteString> paths = QuotaList.paths(inodes, tops);
+    EvictingDirectories.Builder list = EvictingDirectories.newBuilder();
+    for (long top : tops) {
+      if (inodes.find(top) instanceof Directory directory) {
+        EvictionRule rule = EvictionRule.of(inodes, directory);
+        list.addDirectories(
+            trees
+                .computeIfAbsent(top, Tree::new)
+                .counts
+                .clone()
+                .setDirectory(top)
+                .setPath(paths.getOrDefault(top, ByteString.EMPTY))
+                .setLru(rule.lru() != null)
+                .setTtlSeconds(rule.ttlSeconds()));
+      }
+    }
+    return list.build();
+  }
+}

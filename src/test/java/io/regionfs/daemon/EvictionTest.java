@@ -1,0 +1,317 @@
+package io.regionfs.daemon;
+
+import static io.regionfs.daemon.ModelFile.CALLER;
+import static io.regionfs.daemon.ModelFile.O_RDONLY;
+import static io.regionfs.daemon.ModelFile.O_RDWR;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.admin.QuotaMessages;
+import io.regionfs.daemon.InProcessCluster.Host;
+import io.regionfs.fs.FileSystem;
+import io.regionfs.metaserver.ClockedService;
+import io.regionfs.model.Caller;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.proto.EvictingDirectory;
+import io.regionfs.threads.DaemonThreads;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Directories that evict, with real nodes. {@code EvictCommandTest} has the rules. */
+@Timeout(120)
+@SuppressWarnings("MustBeClosedChecker") // some files stay open until their node ends
+class EvictionTest {
+  private static final int MEMORY_BYTES = 4 << 20;
+  private static final int FILE_BYTES = 128 << 10;
+  private static final int FILES_PER_HOST = MEMORY_BYTES / FILE_BYTES;
+
+  private final InProcessCluster cluster = new InProcessCluster();
+  private Host alpha;
+  private Host beta;
+  private InodeId cache;
+  private final AtomicInteger names = new AtomicInteger();
+
+  EvictionTest() throws IOException {}
+
+  @BeforeEach
+  void makeCache(@TempDir Path directory) throws Exception {
+    alpha = cluster.add(directory, MEMORY_BYTES, List.of("nopassthrough"));
+    beta = cluster.add(directory, MEMORY_BYTES, List.of("nopassthrough"));
+    cache = directory(InodeId.ROOT, "cache");
+    set(cache, "evict", "LRU\n");
+  }
+
+  @AfterEach
+  void close() {
+    cluster.close();
+  }
+
+  private InodeId directory(InodeId parent, String name) {
+    return alpha.files().makeDirectory(parent, Name.of(name), 0777, CALLER).inode();
+  }
+
+  private void set(InodeId inode, String name, String value) {
+    alpha
+        .files()
+        .setXattr(
+            inode, ("user.regionfs." + name).getBytes(UTF_8), value.getBytes(UTF_8), 0, CALLER);
+  }
+
+  private void limit(long files, long bytes) {
+    assertThat(
+            cluster
+                .quotas()
+                .set(new QuotaMessages.SetLimits(files, bytes, null, cache.value()))
+                .unaware())
+        .isEmpty();
+  }
+
+  private ModelFile write(Host host, InodeId directory) {
+    return write(host, directory, FILE_BYTES);
+  }
+
+  private ModelFile write(Host host, InodeId directory, int size) {
+    ModelFile.Place place = new ModelFile.Place(directory, Name.of("f" + names.getAndIncrement()));
+    FileSystem.Created created = host.files().create(directory, place.name(), 0666, O_RDWR, CALLER);
+    ModelFile file = new ModelFile(created.attributes().inode(), place);
+    file.descriptors.put(host, created.file());
+    try {
+      for (int at = 0; at < size; at += FILE_BYTES) {
+        byte[] bytes = new byte[FILE_BYTES];
+        Arrays.fill(bytes, (byte) (file.inode.value() + at / FILE_BYTES));
+        file.write(host, at, bytes, false);
+        file.image = file.image.write(at, bytes);
+      }
+    } finally {
+      file.close(host);
+    }
+    return file;
+  }
+
+  private List<ModelFile> writeMany(Host host, InodeId directory, int count) {
+    return IntStream.range(0, count).mapToObj(i -> write(host, directory)).toList();
+  }
+
+  /** Opens nothing, and leaves no lease. */
+  private boolean exists(ModelFile file) {
+    try {
+      return cluster.metadata().attributes(file.inode).links() > 0;
+    } catch (FsException e) {
+      assertThat(e.errno()).isEqualTo(Errno.ENOENT);
+      return false;
+    }
+  }
+
+  private static void assertFails(Errno errno, ThrowingCallable call) {
+    assertThatThrownBy(call)
+        .isInstanceOfSatisfying(FsException.class, e -> assertThat(e.errno()).isEqualTo(errno));
+  }
+
+  private EvictingDirectory counts() {
+    return cluster.metadata().evictingDirectories().get(0);
+  }
+
+  @Test
+  void theOldestFilesOfAllHostsMakeRoom() {
+    ModelFile outside = write(alpha, InodeId.ROOT);
+    ModelFile pinned = write(alpha, cache);
+    set(pinned.inode, "pinned", "");
+    ModelFile open = write(alpha, cache);
+    List<ModelFile> old = writeMany(beta, cache, FILES_PER_HOST / 2);
+    open.check(beta);
+    open.descriptors.put(beta, beta.files().open(open.inode, O_RDONLY, CALLER));
+
+    List<ModelFile> young = writeMany(alpha, directory(cache, "below"), 5 * FILES_PER_HOST);
+
+    assertThat(old).noneMatch(this::exists);
+    List.of(outside, pinned, open).forEach(file -> file.check(beta));
+    young
+        .subList(young.size() - FILES_PER_HOST / 4, young.size())
+        .forEach(file -> file.check(beta));
+    assertThat(young.stream().filter(this::exists).count()).isGreaterThan(FILES_PER_HOST);
+    assertThat(counts().getPath().toStringUtf8()).isEqualTo("/cache");
+    assertThat(counts().getMisses()).isEqualTo(2 + old.size() + young.size());
+    assertThat(counts().getFiles() + counts().getEvicted()).isEqualTo(counts().getMisses());
+  }
+
+  @Test
+  void anOpenUnderALeaseCountsAtOnce() throws InterruptedException {
+    limit(4, 0);
+    List<ModelFile> files = writeMany(alpha, cache, 4);
+    files.get(0).check(beta);
+
+    write(alpha, cache);
+
+    assertThat(files.stream().map(this::exists)).containsExactly(true, false, true, true);
+    cluster.eventually(() -> assertThat(counts().getHits()).isGreaterThanOrEqualTo(1));
+  }
+
+  @Test
+  void writersOfSeveralHostsShareAQuota() throws Exception {
+    limit(0, 8 * FILE_BYTES);
+    InodeId other = directory(cache, "other");
+    FutureTask<List<ModelFile>> second = new FutureTask<>(() -> writeMany(beta, other, 30));
+    DaemonThreads.start(second, "second-writer");
+    var unused = writeMany(alpha, cache, 30);
+    assertThat(second.get()).hasSize(30);
+
+    ModelFile moved = write(alpha, InodeId.ROOT, 4 * FILE_BYTES);
+    alpha
+        .files()
+        .rename(
+            InodeId.ROOT, Objects.requireNonNull(moved.place).name(), cache, Name.of("moved"), 0);
+
+    assertThat(exists(moved)).isTrue();
+    assertThat(cluster.quotas().check(new QuotaMessages.Check(false)).right()).isTrue();
+  }
+
+  @Test
+  void whatCanNeverFitEvictsNothing() {
+    List<ModelFile> files = writeMany(alpha, cache, 4);
+    ModelFile large = write(alpha, cache);
+    Runnable allocate =
+        () ->
+            large.use(
+                alpha,
+                O_RDWR,
+                open -> open.allocate(FallocateMode.ALLOCATE, 0, 100L * MEMORY_BYTES));
+
+    assertFails(Errno.ENOSPC, allocate::run);
+    limit(0, 8 * FILE_BYTES);
+    assertFails(Errno.EDQUOT, allocate::run);
+    assertThat(files).allMatch(this::exists);
+  }
+
+  @Test
+  void otherFilesDisplaceTheCacheAndAreNeverEvicted() {
+    var unused = writeMany(alpha, cache, 2 * FILES_PER_HOST);
+    ModelFile large = write(alpha, InodeId.ROOT, MEMORY_BYTES * 5 / 4);
+    List<ModelFile> small = new ArrayList<>();
+
+    assertFails(
+        Errno.ENOSPC,
+        () -> {
+          for (int i = 0; i < FILES_PER_HOST; i++) {
+            small.add(write(beta, InodeId.ROOT));
+          }
+        });
+
+    assertThat(small.size()).isGreaterThan(FILES_PER_HOST / 2);
+    large.check(beta);
+    small.forEach(file -> file.check(alpha));
+  }
+
+  @Test
+  void directoriesThatWereDelegatedAreRecalled() {
+    InodeId later = directory(InodeId.ROOT, "later");
+    InodeId below = directory(later, "below");
+    List<ModelFile> old = writeMany(alpha, below, FILES_PER_HOST / 2);
+    set(later, "evict", "lru");
+
+    var unused = writeMany(alpha, below, 4 * FILES_PER_HOST);
+
+    assertThat(old).noneMatch(this::exists);
+  }
+
+  @Test
+  void filesExpireUnlessOpenOrPinned() throws InterruptedException {
+    ModelFile pinned = write(alpha, cache);
+    set(pinned.inode, "pinned", "yes");
+    ModelFile open = write(alpha, cache);
+    open.check(beta);
+    open.descriptors.put(beta, beta.files().open(open.inode, O_RDONLY, CALLER));
+    ModelFile plain = write(alpha, cache);
+
+    set(cache, "ttl", "1");
+
+    cluster.eventually(() -> assertThat(exists(plain)).isFalse());
+    List.of(pinned, open).forEach(file -> file.check(beta));
+    open.close(beta);
+    set(pinned.inode, "pinned", "0");
+    cluster.eventually(() -> assertThat(counts().getExpired()).isEqualTo(3));
+    cluster.eventually(() -> assertThat(alpha.memory().allocatedBytes()).isZero());
+  }
+
+  @Test
+  void filesOfALostHostVanishUnlessTheyHaveCopies() throws InterruptedException {
+    ModelFile outside = write(beta, InodeId.ROOT);
+    ModelFile lost = write(beta, cache);
+    ModelFile open = write(beta, cache);
+    open.descriptors.put(alpha, alpha.files().open(open.inode, O_RDONLY, CALLER));
+    set(cache, "replicas", "2");
+    ModelFile copied = write(beta, cache);
+    cluster.eventually(
+        () ->
+            assertThat(cluster.metadata().attributes(copied.inode).layout().part(0).inSync())
+                .isNotEmpty());
+
+    beta.kill();
+    cluster.endLease(beta);
+
+    cluster.eventually(() -> assertThat(counts().getLost()).isEqualTo(2));
+    cluster.advanceClock(ClockedService.LEASE);
+    assertThat(exists(lost)).isFalse();
+    assertFails(Errno.ENOENT, () -> open.read(alpha, 0, 1));
+    assertFails(Errno.EIO, () -> outside.read(alpha, 0, 1));
+    copied.check(alpha);
+  }
+
+  @Test
+  void filesVanishWhenTheirHostReturnsWithoutThem() throws Exception {
+    ModelFile kept = write(alpha, cache);
+    ModelFile lost = write(beta, cache);
+    beta.files().sync();
+
+    beta.kill();
+    beta.loseMemory();
+    beta.start();
+
+    assertThat(exists(lost)).isFalse();
+    kept.check(beta);
+  }
+
+  @Test
+  void wrongValuesAndOtherUsersAreRefused() {
+    assertFails(Errno.EINVAL, () -> set(cache, "evict", "fifo"));
+    assertFails(Errno.EINVAL, () -> set(cache, "ttl", "-2h"));
+    assertFails(Errno.EINVAL, () -> set(cache, "ttl", "0.1s"));
+    assertFails(Errno.EINVAL, () -> set(cache, "pinned", "perhaps"));
+    assertFails(Errno.EPERM, () -> set(write(alpha, cache).inode, "ttl", "2h"));
+    InodeId shared = directory(InodeId.ROOT, "shared");
+    assertFails(
+        Errno.EPERM,
+        () ->
+            alpha
+                .files()
+                .setXattr(
+                    shared,
+                    "user.regionfs.evict".getBytes(UTF_8),
+                    "lru".getBytes(UTF_8),
+                    0,
+                    new Caller(1001, 100, 43)));
+
+    set(cache, "ttl", " 1.5H");
+    assertThat(alpha.files().xattr(cache, "user.regionfs.ttl".getBytes(UTF_8)))
+        .asString(UTF_8)
+        .isEqualTo("90m");
+    assertThat(alpha.files().xattrNames(cache)).isEmpty();
+  }
+}
