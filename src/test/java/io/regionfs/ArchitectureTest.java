@@ -31,6 +31,7 @@ class ArchitectureTest {
           "fs",
           "data",
           "dataserver",
+          "cache",
           "replication",
           "store",
           "placement",
@@ -72,7 +73,8 @@ class ArchitectureTest {
           Map.entry("data", Set.of("placement", "verbs", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("store", BELOW_STORE),
           Map.entry("replication", with(with(BELOW_STORE, "store"), "placement")),
-          Map.entry("dataserver", with(with(BELOW_STORE, "store"), "replication")),
+          Map.entry("cache", with(with(BELOW_STORE, "store"), "replication")),
+          Map.entry("dataserver", with(with(with(BELOW_STORE, "store"), "replication"), "cache")),
           Map.entry("fs", Set.of("placement", "meta", "data", "posix", "model")),
           Map.entry("fuse", Set.of("fs", "data", "posix", "model")),
           Map.entry(

@@ -58,6 +58,14 @@ public record ControlCommand<Q, R>(
       new ControlCommand<>(
           "move", MoveMessages.Moves.class, MoveMessages.Reports.class, Duration.ofMinutes(1));
 
+  public static final ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> PREFETCH =
+      new ControlCommand<>(
+          "prefetch", ReplicaMessages.Request.class, ReplicaMessages.Reports.class, USUAL);
+
+  public static final ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> EVICT =
+      new ControlCommand<>(
+          "evict", ReplicaMessages.Request.class, ReplicaMessages.Reports.class, USUAL);
+
   public static final ControlCommand<MoveMessages.Drain, MoveMessages.Draining> DRAIN =
       new ControlCommand<>("drain", MoveMessages.Drain.class, MoveMessages.Draining.class, USUAL);
   public static final ControlCommand<QuotaMessages.SetLimits, QuotaMessages.LimitsSet> QUOTA_SET =

@@ -74,6 +74,8 @@ public final class Main implements Runnable {
               SaveCommand.class,
               LoadCommand.class),
           CommandGroup.of(
+              "Cache data sets", SealCommand.class, PrefetchCommand.class, EvictCommand.class),
+          CommandGroup.of(
               "Move files between hosts",
               MoveCommand.class,
               DrainCommand.class,

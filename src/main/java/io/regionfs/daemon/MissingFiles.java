@@ -8,6 +8,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Reply;
@@ -17,7 +18,9 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,12 +46,13 @@ record MissingFiles(Metadata metadata, RpcTransport transport) {
   }
 
   /**
-   * Users remove what this returns. So a file is left out if it has moved since it was listed, or
-   * is just being created.
+   * Users remove what this returns. So a file is left out if it has moved since it was listed, is
+   * just being created, or is restored from a cached replica.
    */
   private List<Long> lost(RpcClient client, ClusterNode host, List<Long> files)
       throws RpcException, InterruptedException {
     List<Long> written = new ArrayList<>();
+    Set<Long> sealed = new HashSet<>();
     List<Long> maybeUnwritten = new ArrayList<>();
     for (long inode : findMissing(client, host, files, false)) {
       try {
@@ -57,6 +61,9 @@ record MissingFiles(Metadata metadata, RpcTransport transport) {
         if (part >= 0 && file.layout().part(part).upToDate().contains(host.id())) {
           if (file.size() > 0 || !file.layout().part(part).inSync().isEmpty()) {
             written.add(inode);
+            if (file.isSealed() && file.layout().part(part).inSync().isEmpty()) {
+              sealed.add(inode);
+            }
           } else if (file.atHome()) {
             maybeUnwritten.add(inode);
           }
@@ -69,7 +76,44 @@ record MissingFiles(Metadata metadata, RpcTransport transport) {
     }
     List<Long> lost = new ArrayList<>(findMissing(client, host, written, false));
     lost.addAll(findMissing(client, host, maybeUnwritten, true));
+    lost.removeAll(restored(sealed, host));
     return lost;
+  }
+
+  /** Those sealed files that another host takes over from its cached replica, or just has. */
+  private Set<Long> restored(Set<Long> sealed, ClusterNode former) throws InterruptedException {
+    Set<Long> restored = new HashSet<>();
+    if (sealed.isEmpty()) {
+      return restored;
+    }
+    CacheCall.Builder ask =
+        CacheCall.newBuilder().setRestore(InodeList.newBuilder().addAllInodes(sealed));
+    Request request =
+        Request.newBuilder().setClientId(1).setHome(HomeCall.newBuilder().setCache(ask)).build();
+    for (ClusterNode node : metadata.recentNodes()) {
+      if (node.isLender() && node.knowsLayouts()) {
+        try (RpcClient client = transport.client(node.rpc())) {
+          restored.addAll(client.call(request, DEADLINE).getHome().getCache().getInodesList());
+        } catch (RpcException e) {
+          LOG.debug("{} does not answer", node.name(), e);
+        }
+      }
+    }
+    sealed.stream()
+        .filter(inode -> !restored.contains(inode) && hasLeft(inode, former))
+        .forEach(restored::add);
+    return restored;
+  }
+
+  private boolean hasLeft(long inode, ClusterNode host) {
+    try {
+      return metadata.attributes(new InodeId(inode)).layout().partOf(host.id()) < 0;
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return true;
+    }
   }
 
   private static List<Long> findMissing(

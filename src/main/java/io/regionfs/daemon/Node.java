@@ -5,6 +5,7 @@ import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.cache.SealedFiles;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcDispatcher;
@@ -322,19 +323,26 @@ public final class Node implements ServingProcess {
     Replicator replicator = lifetimes.add("copies", new Replicator(lent, copies, homes, journals));
     JournalSessions backups =
         lifetimes.add("backups of the journal", new JournalSessions(lent, replicator, copies));
+    ClusterRegions regions = new ClusterRegions(joined.node(), lent, remote, metadata);
+    RemoteRegions peers =
+        lifetimes.add(
+            "regions of peers",
+            new RemoteRegions(
+                metadata, fabric, transport, new RemoteOptions(COPY_TIMEOUT, COPY_TIMEOUT)));
+    SealedFiles sealed =
+        lifetimes.add(
+            "sealed files",
+            new SealedFiles(
+                new SealedFiles.Host(
+                    joined.node(), metadata, lent, replicator, regions, peers, !readOnlyHost())));
+    regions.cacheBy(sealed);
     HomeHandler home =
         lifetimes.add("home calls", new HomeHandler(lent, copied, replicator, leases));
+    home.answerCacheBy(sealed.calls());
     dispatcher.connectHome(home);
     replicator.recover();
 
-    return new Home(
-        lent,
-        replicator,
-        backups,
-        home,
-        remote,
-        new ClusterRegions(joined.node(), lent, remote, metadata),
-        quotas);
+    return new Home(lent, replicator, backups, home, remote, regions, quotas);
   }
 
   /** Opens the filesystem, and begins to renew the lease. */
@@ -573,7 +581,7 @@ public final class Node implements ServingProcess {
     var status = lent.status();
     return new Membership.Load(
         readOnlyHost() ? 0 : lent.offeredBytes(),
-        status.allocatedBytes(),
+        lent.takenBytes(),
         status.regions(),
         fabric.description());
   }

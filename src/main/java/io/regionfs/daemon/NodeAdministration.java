@@ -12,6 +12,7 @@ import io.regionfs.client.Transports;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.PublicSockets;
+import io.regionfs.data.RemoteRegions;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.monitor.ActivityReport;
 import io.regionfs.monitor.KnownPeers;
@@ -137,6 +138,11 @@ record NodeAdministration(
     DarpcTransport calls = parts.session().transports().calls();
     MoveControl moves = new MoveControl(ofCommands, calls, activity::readsAndWrites);
 
+    Transports transports = parts.session().transports();
+    RemoteRegions peers =
+        new RemoteRegions(ofCommands, transports.fabric(), calls, ReplicaControl.PATIENCE);
+    ReplicaControl cached =
+        new ReplicaControl(ofCommands, transports.lifetimes().add("hosts of commands", peers));
     return List.of(
         on(ControlCommand.STATUS, unused -> status.now()),
         on(ControlCommand.ACTIVITY, activity::now),
@@ -150,6 +156,8 @@ record NodeAdministration(
         on(ControlCommand.HOSTS, unused -> tree.hosts()),
         on(ControlCommand.HOST_FORGET, tree::forget),
         on(ControlCommand.MOVE, moves::move),
+        on(ControlCommand.PREFETCH, cached::prefetch),
+        on(ControlCommand.EVICT, cached::evict),
         on(ControlCommand.DRAIN, moves::drain),
         on(ControlCommand.REPLICAS, unused -> service()));
   }

@@ -3,6 +3,7 @@ package io.regionfs.data;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
@@ -31,6 +32,7 @@ public final class ClusterRegions implements Regions {
   private final Regions local;
   private final Regions remote;
   private final Metadata metadata;
+  private volatile @Nullable SealedCache cache;
 
   /** The caller closes the arguments. */
   public ClusterRegions(NodeId self, Regions local, Regions remote, Metadata metadata) {
@@ -43,6 +45,28 @@ public final class ClusterRegions implements Regions {
   /** For a program that lends no memory. */
   public ClusterRegions(Regions remote, Metadata metadata) {
     this(NodeId.NONE, remote, remote, metadata);
+  }
+
+  /** From now on, sealed files are read through this cache. */
+  public void cacheBy(SealedCache now) {
+    cache = now;
+  }
+
+  @Override
+  @MustBeClosed
+  public Region openSealed(Attributes file) {
+    SealedCache now = cache;
+    return now == null ? open(file.inode(), file.layout(), false) : now.open(file);
+  }
+
+  @Override
+  public boolean cachesSealed() {
+    return cache != null;
+  }
+
+  @Override
+  public boolean askToRestore(InodeId inode, NodeId host) {
+    return remote.askToRestore(inode, host);
   }
 
   Regions at(NodeId host) {

@@ -1,5 +1,9 @@
 package io.regionfs.data;
 
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.posix.Memory;
+
 /** Takes the bytes of one read. */
 @FunctionalInterface
 public interface ReadSink {
@@ -9,4 +13,16 @@ public interface ReadSink {
    * the file.
    */
   void accept(long address, int length);
+
+  /** Leaves the bytes at the start of the buffer. EIO if they are fewer than expected. */
+  static ReadSink into(TransferBuffer buffer, int expected) {
+    return (address, length) -> {
+      if (length != expected) {
+        throw new FsException(Errno.EIO, "got " + length + " of " + expected + " bytes");
+      }
+      if (address != buffer.address()) {
+        Memory.copy(address, buffer.address(), length);
+      }
+    };
+  }
 }

@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -64,6 +65,28 @@ public interface Regions extends AutoCloseable {
   @MustBeClosed
   default Region open(InodeId inode, Layout layout, boolean mayBeNew) {
     return open(inode, onlyPrimary(layout), mayBeNew);
+  }
+
+  /**
+   * Opens a sealed file that is not empty, for reading. Its {@link Region#passThrough} may succeed
+   * although its home is another host.
+   */
+  @MustBeClosed
+  default Region openSealed(Attributes file) {
+    return open(file.inode(), file.layout(), false);
+  }
+
+  /** Whether {@link #openSealed} reads through a {@link SealedCache}. */
+  default boolean cachesSealed() {
+    return false;
+  }
+
+  /**
+   * Tells a host that a sealed file seems lost. Returns whether the host has a whole cached replica
+   * of it, and so is going to become its home.
+   */
+  default boolean askToRestore(InodeId inode, NodeId host) {
+    return false;
   }
 
   private static NodeId onlyPrimary(Layout layout) {

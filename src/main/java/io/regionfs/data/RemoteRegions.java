@@ -11,6 +11,8 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.BeginPart;
+import io.regionfs.proto.CacheCall;
+import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
@@ -228,7 +230,23 @@ public final class RemoteRegions implements Regions {
 
   @Override
   public Map<InodeId, byte[]> readSmall(List<InodeId> files, NodeId home) {
-    return smallFiles.read(files, home);
+    return smallFiles.read(files, home, false);
+  }
+
+  /** All bytes of a small file from a host's cached replica; null if it cannot send them now. */
+  public byte @Nullable [] readSmallCached(InodeId file, NodeId host) {
+    return smallFiles.read(List.of(file), host, true).get(file);
+  }
+
+  @Override
+  public boolean askToRestore(InodeId inode, NodeId host) {
+    return askCache(host, CacheCall.newBuilder().setRestore(list(List.of(inode)))).getInodesCount()
+        > 0;
+  }
+
+  /** Repeats a call about cached replicas until a host answers it. */
+  public CacheReply askCache(NodeId host, CacheCall.Builder call) {
+    return ask(host, HomeCall.newBuilder().setCache(call).build()).getCache();
   }
 
   /** Asks a home for a step of giving a region to this host. */

@@ -1,6 +1,8 @@
 package io.regionfs.data;
 
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -45,6 +47,7 @@ final class Retry {
   private final long start = System.nanoTime();
   private int refusals;
   private boolean warned;
+  private boolean sealed;
 
   /**
    * @param used whether an operation on the file has succeeded before
@@ -78,6 +81,18 @@ final class Retry {
     if (named > known.version()) {
       return awaitVersion(named, failure);
     }
+    try {
+      return relocate(failed, known);
+    } catch (FsException e) {
+      if (e.errno() != Errno.EIO || !sealed) {
+        throw e;
+      }
+      return awaitRestore(known, e);
+    }
+  }
+
+  private Layout relocate(PartFailure failed, Layout known) {
+    FsException failure = failed.failure();
     Layout now = locate(failed.part(), known.part(failed.part()).primary(), failure);
     refusals = now.equals(known) ? refusals + 1 : 0;
     boolean mayPass =
@@ -89,6 +104,39 @@ final class Retry {
       pause(Math.min(2 * refusals, 20), failure);
     }
     return now;
+  }
+
+  /** A part of a sealed file is lost. Waits while a host restores it from a cached replica. */
+  private Layout awaitRestore(Layout known, FsException failure) {
+    while (true) {
+      boolean restoring = metadata.recentNodes().stream().anyMatch(this::restores);
+      Layout now;
+      try {
+        now = metadata.attributes(inode).layout(); // afterwards: a host that is done says no
+      } catch (FsException e) {
+        throw orInterrupt(e, failure);
+      }
+      if (!now.primaries().equals(known.primaries())) {
+        return now;
+      }
+      if (!restoring) {
+        throw failure;
+      }
+      checkPatience(failure);
+      pause(FAIL_OVER_PAUSE_MILLIS, failure);
+    }
+  }
+
+  private boolean restores(ClusterNode node) {
+    try {
+      return node.isLender() && node.knowsLayouts() && hosts.askToRestore(inode, node.id());
+    } catch (FsException e) {
+      if (e.errno() == Errno.EINTR) {
+        throw e;
+      }
+      LOG.debug("node {} does not restore file {}", node.id(), inode, e);
+      return false;
+    }
   }
 
   /** ETIMEDOUT after the mount's timeout. Without one, a long wait is logged. */
@@ -132,7 +180,9 @@ final class Retry {
   private Layout locate(int part, NodeId former, FsException failure) {
     long since = System.nanoTime();
     try {
-      Layout now = metadata.attributes(inode).layout();
+      Attributes file = metadata.attributes(inode);
+      sealed = file.isSealed();
+      Layout now = file.layout();
       while (isPrimary(now, part, former) && !metadata.node(former).alive()) {
         if (now.part(part).inSync().isEmpty() || System.nanoTime() - since > FAIL_OVER_NANOS) {
           throw failure;

@@ -71,8 +71,17 @@ final class SmallFileCalls implements AutoCloseable {
     this.caller = caller;
   }
 
-  /** See {@link Regions#readSmall}. */
-  Map<InodeId, byte[]> read(List<InodeId> files, NodeId home) {
+  /**
+   * See {@link Regions#readSmall}.
+   *
+   * @param cached whether the host is asked for its cached replicas instead of its regions
+   */
+  Map<InodeId, byte[]> read(List<InodeId> inodes, NodeId home, boolean cached) {
+    ReadFiles files =
+        ReadFiles.newBuilder()
+            .setCached(cached)
+            .addAllInodes(inodes.stream().map(InodeId::value).toList())
+            .build();
     Map<InodeId, byte[]> found = new HashMap<>();
     Long pause = refusing.get(home);
     if (pause == null || System.nanoTime() - pause >= 0) {
@@ -82,7 +91,7 @@ final class SmallFileCalls implements AutoCloseable {
   }
 
   private FileBytesList read(
-      HomeConnection link, NodeId home, List<InodeId> files, Map<InodeId, byte[]> found)
+      HomeConnection link, NodeId home, ReadFiles files, Map<InodeId, byte[]> found)
       throws RpcException, TransferException, InterruptedException {
     MappedBuffer buffer = takeBuffer();
     try {
@@ -108,11 +117,10 @@ final class SmallFileCalls implements AutoCloseable {
     }
   }
 
-  private FileBytesList ask(HomeConnection link, NodeId home, List<InodeId> files, boolean oneSided)
+  private FileBytesList ask(HomeConnection link, NodeId home, ReadFiles files, boolean oneSided)
       throws RpcException, InterruptedException {
     ReadFiles.Builder ask =
-        ReadFiles.newBuilder().setOneSided(oneSided).addAllReleased(takeTokens(home));
-    files.forEach(file -> ask.addInodes(file.value()));
+        files.toBuilder().setOneSided(oneSided).addAllReleased(takeTokens(home));
     HomeCall call = HomeCall.newBuilder().setReadFiles(ask).build();
     try {
       return caller.once(link, call, homes.options().attemptFor(BUFFER_BYTES)).getFiles();

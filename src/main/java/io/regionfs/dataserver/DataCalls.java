@@ -19,6 +19,7 @@ import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.ReadFiles;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Store;
 import io.regionfs.proto.TakeWriteLease;
@@ -132,8 +133,14 @@ final class DataCalls {
             : HomeReplies.stat(find(call), inode);
       }
       case READ_FILES -> {
+        ReadFiles ask = call.getReadFiles();
         return HomeReplies.files(
-            memory.smallFiles().answer(call.getReadFiles(), access, memory::findOrNull));
+            memory
+                .smallFiles()
+                .answer(
+                    ask,
+                    access,
+                    ask.getCached() ? memory.cached()::wholeRegion : memory::findOrNull));
       }
       case EXPOSE -> {
         return expose(find(call), call, caller, access);
@@ -165,12 +172,14 @@ final class DataCalls {
     }
   }
 
-  /** The region, or the copy of it that the call names. */
+  /** The region, or the backup or cached replica of it that the call names. */
   private LentRegion find(HomeCall call) {
     InodeId inode = new InodeId(call.getInode());
-    return call.getCopy() == 0
-        ? memory.find(inode)
-        : memory.heldCopies().find(inode, call.getCopy());
+    if (call.getCopy() == 0) {
+      return memory.find(inode);
+    }
+    LentRegion cached = memory.cached().region(inode, call.getCopy());
+    return cached != null ? cached : memory.heldCopies().find(inode, call.getCopy());
   }
 
   private WriteLeases leases() {

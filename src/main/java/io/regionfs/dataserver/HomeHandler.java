@@ -1,5 +1,6 @@
 package io.regionfs.dataserver;
 
+import io.regionfs.cache.CacheCalls;
 import io.regionfs.data.CallerAccess;
 import io.regionfs.data.Regions;
 import io.regionfs.data.WriteLeases;
@@ -7,6 +8,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -21,6 +23,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -56,6 +59,10 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private final @Nullable Replicator replicator;
   private final CallDeduplicator answered = new CallDeduplicator(ANSWERS_KEPT);
   private final Map<HomeCall.CallCase, LongAdder> counts = new EnumMap<>(HomeCall.CallCase.class);
+
+  /** Null: this host keeps no cached replicas. */
+  private volatile @Nullable CacheCalls cache;
+
   private final ThreadPoolExecutor executor = threads("home-call");
   private final ThreadPoolExecutor copier = threads("home-copy");
   private final ThreadPoolExecutor recalls = threads("lease-recall");
@@ -96,6 +103,11 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     }
   }
 
+  /** To be called before the first call arrives. */
+  public void answerCacheBy(CacheCalls now) {
+    cache = now;
+  }
+
   private static ThreadPoolExecutor threads(String name) {
     ThreadPoolExecutor threads =
         new ThreadPoolExecutor(
@@ -130,6 +142,10 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     LongAdder count = counts.get(call.getCallCase());
     if (count != null) {
       count.increment();
+    }
+    if (call.hasCache() && CacheCalls.isQuick(call.getCache())) {
+      answerCache(request, responder);
+      return;
     }
     if (calls.isQuick(call)) {
       responder.reply(answer(request, responder));
@@ -169,17 +185,51 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           CHANGE_WORD,
           RECALL_WRITE_LEASE ->
           responder.reply(answered.once(request, () -> answer(request, responder)));
+      case CACHE -> answerCache(request, responder);
       default -> responder.reply(answer(request, responder));
     }
+  }
+
+  /** No thread waits while the bytes that a peer wants are fetched. */
+  private void answerCache(Request request, RpcResponder responder) {
+    var unused =
+        CompletableFuture.completedFuture(request.getHome())
+            .thenCompose(call -> askCache(call, CallerAccess.of(request, responder)))
+            .handle(
+                (reply, e) ->
+                    e == null ? HomeReplies.cache(reply) : failure(request.getHome(), e.getCause()))
+            .thenAccept(responder::reply);
+  }
+
+  private CompletableFuture<CacheReply> askCache(HomeCall call, Access access) {
+    checkAccess(call, access);
+    CacheCalls known = cache;
+    if (known == null) {
+      throw new FsException(Errno.EOPNOTSUPP, "this host keeps no cached replicas");
+    }
+    return known.answer(call.getCache());
+  }
+
+  private static void checkAccess(HomeCall call, Access access) {
+    if (access != Access.REMOTE_WRITE && !isReading(call)) {
+      throw new FsException(Errno.EROFS, "the calling host is a read-only host");
+    }
+  }
+
+  private static Reply failure(HomeCall call, @Nullable Throwable thrown) {
+    if (thrown instanceof FsException e) {
+      LOG.debug("{} of region {} refused: {}", call.getCallCase(), call.getInode(), e.getMessage());
+      return HomeReplies.failure(e);
+    }
+    LOG.error("{} of region {} failed", call.getCallCase(), call.getInode(), thrown);
+    return HomeReplies.failure(new FsException(Errno.EIO, "the home failed; its log says why"));
   }
 
   private Reply answer(Request request, RpcResponder responder) {
     HomeCall call = request.getHome();
     try {
       Access access = CallerAccess.of(request, responder);
-      if (access != Access.REMOTE_WRITE && !isReading(call)) {
-        throw new FsException(Errno.EROFS, "the calling host is a read-only host");
-      }
+      checkAccess(call, access);
       catchUp(call);
       if (AdminCalls.answers(call)) {
         return adminCalls.answer(call);
@@ -187,13 +237,8 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       return ReplicationCalls.answers(call)
           ? replicationCalls.answer(call)
           : calls.answer(call, new NodeId(request.getNode()), access);
-    } catch (FsException e) {
-      LOG.debug("{} of region {} refused: {}", call.getCallCase(), call.getInode(), e.getMessage());
-      return HomeReplies.failure(e);
     } catch (RuntimeException e) {
-      LOG.error("{} of region {} failed", call.getCallCase(), call.getInode(), e);
-      return HomeReplies.failure(
-          new FsException(Errno.EIO, "the home failed; its log says why", e));
+      return failure(call, e);
     }
   }
 
@@ -217,6 +262,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private static boolean isReading(HomeCall call) {
     return switch (call.getCallCase()) {
       case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, FIND_MISSING -> true;
+      case CACHE -> CacheCalls.isReading(call.getCache());
       case EXPOSE -> !call.getExpose().getWrite();
       default -> false;
     };

@@ -9,6 +9,7 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.proto.AllowancesChecked;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.Attached;
+import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.Exposures;
@@ -99,6 +100,10 @@ final class HomeReplies {
     boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
     return reply(
         HomeReply.newBuilder().setDirect(direct).setStat(Messages.settle(inode, region.stat())));
+  }
+
+  static Reply cache(CacheReply answer) {
+    return reply(HomeReply.newBuilder().setCache(answer));
   }
 
   static Reply takingOver(TakeOverProgress progress) {

@@ -23,8 +23,9 @@ import org.slf4j.LoggerFactory;
  * The region of one open inode, if it has one. The node that begins the first write session of a
  * file makes its region. A node that only reads attaches the region when it needs it.
  *
- * <p>At its home, the region may be passed through to the kernel. The kernel refuses to open the
- * same inode both ways at a time, so this is decided once, until nobody has the inode open.
+ * <p>At its home, or from a cached replica, the region may be passed through to the kernel. The
+ * kernel refuses to open the same inode both ways at a time, so this is decided once, until nobody
+ * has the inode open.
  *
  * <p>Guarded by the lock of the {@link OpenInode} it belongs to. Needing no lock: {@link #region},
  * {@link #isPassed}, {@link #readByKernelAt}, {@link #refusedMemory}, {@link #end}, and the
@@ -51,6 +52,9 @@ final class OpenRegion {
   private final Condition attached;
 
   private Layout layout = Layout.NONE;
+
+  /** The attributes of a sealed file; null for others. */
+  private @Nullable Attributes sealed;
 
   /** As far as this node knows, nobody has ever written the file, so there may be no region. */
   private boolean untouched;
@@ -154,6 +158,7 @@ final class OpenRegion {
    */
   void learn(Attributes attributes) {
     layout = attributes.layout();
+    sealed = attributes.isSealed() ? attributes : null;
     sealPending = attributes.seal() == Seal.PENDING;
     untouched = attributes.size() == 0 && !attributes.atHome();
     justBegun = attributes.size() == 0 && attributes.atHome();
@@ -286,7 +291,7 @@ final class OpenRegion {
   /** Attaches a region that must exist. EIO if it is lost or not made yet. */
   @SuppressWarnings("MustBeClosed") // closed here or by close()
   private void attachExisting() {
-    Region existing = regions.open(id, layout, false);
+    Region existing = sealed != null ? regions.openSealed(sealed) : regions.open(id, layout, false);
     try {
       if (justBegun) {
         existing.stat();
@@ -321,7 +326,7 @@ final class OpenRegion {
     if (!passingDecided) {
       try {
         passed =
-            policy.allows(layout.home(), write, regions.hasRoomToGrow())
+            mayPassThrough(write)
                     && !(write
                         && metadata.evictions().isEvictable(id)) // the kernel would not evict
                     && !(writeOnly && regions.isSoonOutgrown())
@@ -334,6 +339,12 @@ final class OpenRegion {
       passingDecided = true;
     }
     return passed;
+  }
+
+  private boolean mayPassThrough(boolean write) {
+    return sealed != null
+        ? policy.allowsSealed()
+        : policy.allows(layout.home(), write, regions.hasRoomToGrow());
   }
 
   private @Nullable BackingFile backingFile() {

@@ -71,6 +71,11 @@ final class PassthroughPolicy {
     return wanted && usable && home.equals(self) && !(write && full);
   }
 
+  /** A sealed file may have a cached replica here, whatever its home is. */
+  boolean allowsSealed() {
+    return wanted && usable;
+  }
+
   /**
    * Whether the node can spare the descriptor that a file needs while it is passed through. A file
    * that the node serves itself needs none.

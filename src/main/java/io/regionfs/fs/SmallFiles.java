@@ -123,6 +123,7 @@ final class SmallFiles implements AutoCloseable {
         file != null
             && file.type() == FileType.FILE
             && !file.atHome()
+            && !(file.isSealed() && regions.cachesSealed())
             && file.size() > 0
             && file.size() <= MOST_FILE_BYTES
             && !file.home().equals(self)

@@ -495,6 +495,18 @@ public final class MetadataClient implements Metadata {
     return attributes(commands.send(Operations.changeLayout(file, next, by, lost), file));
   }
 
+  /**
+   * Makes a node that has all bytes of a sealed file the primary of its only part.
+   *
+   * @param seen the layout in which the node has found a part without bytes
+   * @param lost whether a host of that part is alive
+   */
+  public void restore(InodeId file, Layout seen, NodeId by, boolean lost) {
+    Operation.Builder change = Operations.changeLayout(file, seen.restoredAt(by), by, lost);
+    change.getChangeLayoutBuilder().setRestores(true);
+    commands.send(change, file);
+  }
+
   /** As {@link FileCountsQuery}. */
   public FileGroups fileCounts(List<NodeId> nodes) {
     FileCountsQuery.Builder query = FileCountsQuery.newBuilder();

@@ -212,6 +212,13 @@ public record Layout(long version, long stripeBytes, List<ReplicaSet> parts) {
         version, stripeBytes, parts.subList(0, endOfComponentAt(Math.max(0, offset - 1))));
   }
 
+  /** One part at this host. If the host is the primary of a part now, its backups stay. */
+  public Layout restoredAt(NodeId host) {
+    ReplicaSet own = roleOf(host) == Role.PRIMARY ? part(partOf(host)) : ReplicaSet.of(host);
+    return new Layout(
+        version, 0, List.of(new ReplicaSet(host, own.inSync(), own.syncing(), wanted())));
+  }
+
   public Layout withWanted(int number) {
     if (parts.stream().allMatch(part -> part.wanted() == number)) {
       return this;

@@ -5,6 +5,7 @@ import java.nio.Buffer;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
 import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
 import sun.misc.Unsafe;
 
 /**
@@ -135,6 +136,14 @@ public final class Memory {
   /** Memory from the C heap, uninitialised; the caller frees it. */
   public static long allocate(long bytes) {
     return UNSAFE.allocateMemory(bytes);
+  }
+
+  /** A string for the C library. The caller frees it. */
+  static long allocateText(String text) {
+    byte[] bytes = (text + "\0").getBytes(StandardCharsets.UTF_8);
+    long address = allocate(bytes.length);
+    put(address, bytes, 0, bytes.length);
+    return address;
   }
 
   public static void free(long address) {

@@ -1,7 +1,6 @@
 package io.regionfs.posix;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 
 /**
@@ -36,9 +35,9 @@ public final class MountReplacement {
 
   /** Returns false if this kernel cannot do it. */
   private static boolean putBeneath(Path aside, Path place) {
-    long from = text(aside.toString());
-    long to = text(place.toString());
-    long empty = text("");
+    long from = Memory.allocateText(aside.toString());
+    long to = Memory.allocateText(place.toString());
+    long empty = Memory.allocateText("");
     int tree = (int) C.syscall(OPEN_TREE, CURRENT_DIRECTORY, from, CLONE | LibC.O_CLOEXEC, 0, 0, 0);
     try {
       return tree >= 0
@@ -62,12 +61,5 @@ public final class MountReplacement {
     if (result != 0) {
       throw new IOException("cannot " + what + " " + path + ": errno " + LibC.errno());
     }
-  }
-
-  private static long text(String text) {
-    byte[] bytes = (text + "\0").getBytes(StandardCharsets.UTF_8);
-    long address = Memory.allocate(bytes.length);
-    Memory.put(address, bytes, 0, bytes.length);
-    return address;
   }
 }

@@ -9,6 +9,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
+import io.regionfs.model.RegionStat;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.BeginPart;
 import io.regionfs.proto.CopiesChecked;
@@ -28,7 +29,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -540,6 +543,29 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     }
     memory.beginPart(inode, number, ask.getLayoutVersion(), ask.getBytes());
     start();
+  }
+
+  /**
+   * Makes this host the primary of a file of which it has no part. The region is a candidate backup
+   * until the service has agreed, so a failure or a crash at any point leaves nothing behind.
+   *
+   * @param claim fills the region, and has the service change the layout
+   * @throws FsException if this host is not the primary
+   */
+  public void restore(Attributes file, Consumer<LentRegion> claim) {
+    InodeId inode = file.inode();
+    long number = ThreadLocalRandom.current().nextLong() | 1;
+    memory.makeBackup(inode, number, NodeId.NONE, null);
+    try {
+      failover.takeOver(
+          inode,
+          () -> {
+            claim.accept(memory.heldCopies().find(inode, number));
+            return new RegionStat(file.size(), file.allocatedBytes(), file.mtime(), file.ctime());
+          });
+    } finally {
+      start();
+    }
   }
 
   /** As {@link BackupReplicas#adopt}. */

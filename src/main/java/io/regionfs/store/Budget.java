@@ -1,14 +1,27 @@
 package io.regionfs.store;
 
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** A number of bytes that may be in use at once. Lock-free. */
 final class Budget {
   private final long limitBytes;
   private final AtomicLong used = new AtomicLong();
 
+  /** Null: nothing else uses the bytes that are not reserved. */
+  private volatile @Nullable BooleanSupplier reclaim;
+
   Budget(long limitBytes) {
     this.limitBytes = limitBytes;
+  }
+
+  /**
+   * @param now is called after each reservation. It frees what others have borrowed of the reserved
+   *     bytes, and returns false if it cannot
+   */
+  void reclaimBy(BooleanSupplier now) {
+    reclaim = now;
   }
 
   long limitBytes() {
@@ -21,6 +34,18 @@ final class Budget {
 
   /** Takes the bytes, or none of them if they would go over the limit. */
   boolean tryReserve(long bytes) {
+    if (!take(bytes)) {
+      return false;
+    }
+    BooleanSupplier borrowers = reclaim;
+    if (bytes == 0 || borrowers == null || borrowers.getAsBoolean()) {
+      return true;
+    }
+    release(bytes);
+    return false;
+  }
+
+  private boolean take(long bytes) {
     long before = used.get();
     while (bytes <= limitBytes - before) {
       long seen = used.compareAndExchange(before, before + bytes);

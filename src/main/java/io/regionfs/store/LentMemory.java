@@ -29,6 +29,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -83,6 +84,7 @@ public final class LentMemory implements Regions {
   private final ByteCounts traffic = new ByteCounts();
 
   private final BackupReplicas held;
+  private final CachedReplicas cached;
 
   /** The layout versions in which the latest regions have left this host, the oldest first. */
   private final Map<InodeId, Long> departures = Collections.synchronizedMap(new LinkedHashMap<>());
@@ -109,14 +111,15 @@ public final class LentMemory implements Regions {
       MemoryDirectory directory,
       SlotTable slots,
       RegionContext host,
-      LoopbackAtomics loopback,
+      CachedReplicas cached,
       Fabric fabric,
       IntFunction<TransferBuffer> buffers,
       InstantSource clock) {
     this.directory = directory;
     this.slots = slots;
     this.host = host;
-    this.loopback = loopback;
+    this.loopback = host.loopback();
+    this.cached = cached;
     this.staging = new Staging(fabric, Access.REMOTE_WRITE);
     this.smallFiles = new SmallFileReplies(fabric);
     this.buffers = buffers;
@@ -169,7 +172,8 @@ public final class LentMemory implements Regions {
               fabric.limits().atomics(),
               loopback,
               new LingeringMappings());
-      LentMemory memory = new LentMemory(directory, slots, host, loopback, fabric, buffers, clock);
+      CachedReplicas cached = new CachedReplicas(options, fabric, host, clock);
+      LentMemory memory = new LentMemory(directory, slots, host, cached, fabric, buffers, clock);
       memory.recover(options.files());
       if (options.hugePages()) {
         memory.hugePages.start();
@@ -299,7 +303,7 @@ public final class LentMemory implements Regions {
   public SlotTable.Place slotPlace(LentRegion region, Access access) {
     RegionSlot slot = region.slot();
     return access != Access.REMOTE_WRITE
-        ? slots.readable(slot, access)
+        ? Objects.requireNonNullElse(cached.slotsOf(region), slots).readable(slot, access)
         : new SlotTable.Place(slot.remoteAddress(), slot.remoteKey());
   }
 
@@ -432,6 +436,15 @@ public final class LentMemory implements Regions {
         held.make(inode, number, primary);
       }
     }
+  }
+
+  public CachedReplicas cached() {
+    return cached;
+  }
+
+  /** Tells the service again what a region uses of its quota, because its part has changed. */
+  public void reportMemory(LentRegion region) {
+    host.allowances().freed(region.lentSlot());
   }
 
   public BackupReplicas heldCopies() {
@@ -666,7 +679,7 @@ public final class LentMemory implements Regions {
 
   @Override
   public boolean hasRoom() {
-    return Regions.hasRoom(offeredBytes(), host.budget().usedBytes());
+    return Regions.hasRoom(offeredBytes(), takenBytes());
   }
 
   @Override
@@ -676,7 +689,12 @@ public final class LentMemory implements Regions {
 
   @Override
   public long freeBytes() {
-    return offeredBytes() - host.budget().usedBytes();
+    return offeredBytes() - takenBytes();
+  }
+
+  /** The memory that new files cannot get: that of regions, backups and held cached replicas. */
+  public long takenBytes() {
+    return host.budget().usedBytes() + cached.heldBytes();
   }
 
   /** While this host is being drained, new files and files that move go to other hosts. */
@@ -702,7 +720,7 @@ public final class LentMemory implements Regions {
 
   /** The memory that this host offers to files, with what they use already. */
   public long offeredBytes() {
-    return draining ? host.budget().usedBytes() : host.budget().limitBytes();
+    return draining ? takenBytes() : host.budget().limitBytes();
   }
 
   public LentStatus status() {
@@ -728,6 +746,7 @@ public final class LentMemory implements Regions {
     host.leftMappings().close();
     regions.values().forEach(LentRegion::leave);
     held.close();
+    cached.close();
     regions.clear();
     loopback.close();
     staging.close();

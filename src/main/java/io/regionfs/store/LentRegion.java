@@ -97,6 +97,10 @@ public final class LentRegion {
     return id;
   }
 
+  RegionContext context() {
+    return host;
+  }
+
   public RegionSlot slot() {
     return slot;
   }
@@ -177,7 +181,8 @@ public final class LentRegion {
     }
     try {
       long size = slot.size();
-      return lentSlot.direct() != null
+      // The only direct copies are cached replicas, which no program writes.
+      return (lentSlot.direct() != null && slot.state() != Slot.IS_COPY)
               || size > most
               || lock.refusesEverything()
               || !changes.mayBeRead()
@@ -454,11 +459,16 @@ public final class LentRegion {
    * file should have copies, because the kernel would not change them.
    */
   @Nullable BackingFile passThrough() {
-    if (changes.areCopiesWanted() || host.allowances().isLimited(lentSlot)) {
+    if (!mayPassThrough()) {
       return null;
     }
     PassthroughMode mode = kernelUse.begin();
     return mode == null ? null : new LentFile(this, mode);
+  }
+
+  /** As far as copies and quotas are concerned. */
+  public boolean mayPassThrough() {
+    return !changes.areCopiesWanted() && !host.allowances().isLimited(lentSlot);
   }
 
   /** To be called when the kernel has closed the file. Mappings may still use it. */

@@ -51,6 +51,9 @@ public final class MemoryDirectory implements AutoCloseable {
    */
   public static final String OWN_FILES = "bytes";
 
+  /** Name of the directory for cached replicas, if the node cannot mount a tmpfs for them. */
+  static final String CACHED = "cached";
+
   private final Path path;
   private final FileChannel lockFile;
 
@@ -196,6 +199,7 @@ public final class MemoryDirectory implements AutoCloseable {
         deleteRegions(own);
       }
       deleteRegions(path);
+      deleteCached(path.resolve(CACHED));
       deleteAll(path, MemoryDirectory::isHeldJournal);
       Files.deleteIfExists(path.resolve(SLOTS));
       Files.deleteIfExists(path.resolve(UNFINISHED_SLOTS));
@@ -203,13 +207,24 @@ public final class MemoryDirectory implements AutoCloseable {
         Files.deleteIfExists(path.resolve(journal));
       }
       Files.deleteIfExists(path.resolve(LOCK));
-      if (holdsForeign(path) || Files.exists(own)) {
+      if (holdsForeign(path) || Files.exists(own) || Files.exists(path.resolve(CACHED))) {
         LOG.warn("{} stays: not all in it is lent memory", path);
       } else {
         Files.deleteIfExists(path);
       }
     }
     return true;
+  }
+
+  /** Deletes a directory of cached replicas, if there is one. Anything else in it stays. */
+  static void deleteCached(Path directory) throws IOException {
+    if (Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
+      deleteRegions(directory);
+      Files.deleteIfExists(directory.resolve(SLOTS));
+      if (!holdsForeign(directory)) {
+        Files.delete(directory);
+      }
+    }
   }
 
   private static void deleteRegions(Path directory) throws IOException {
@@ -237,6 +252,7 @@ public final class MemoryDirectory implements AutoCloseable {
                   && !entry.endsWith(LOCK)
                   && !entry.endsWith(SLOTS)
                   && !entry.endsWith(UNFINISHED_SLOTS)
+                  && !entry.endsWith(CACHED)
                   && !entry.endsWith(OWN_FILES)
                   && !JOURNAL.contains(String.valueOf(entry.getFileName())));
     }

@@ -11,11 +11,13 @@ import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.data.RemoteRegions;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.metaserver.ClockedService;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.store.CachedReplicas;
 import io.regionfs.store.LentStatus;
 import io.regionfs.testing.TimedOut;
 import io.regionfs.threads.DaemonThreads;
@@ -147,6 +149,19 @@ final class InProcessCluster implements AutoCloseable {
     return new TreeControl(metadata, transports.calls());
   }
 
+  ReplicaControl replicas() {
+    RemoteRegions peers =
+        new RemoteRegions(
+            metadata, transports.fabric(), transports.calls(), ReplicaControl.PATIENCE);
+    return new ReplicaControl(metadata, lifetimes.add("peers", peers));
+  }
+
+  /** As {@code regionfs find --lost}. */
+  boolean isLostAt(Host host, InodeId file) {
+    var ask = new FileMessages.FindMissing(host.id.value(), List.of(file.value()));
+    return !new MissingFiles(metadata, transports.calls()).ask(ask).missing().isEmpty();
+  }
+
   QuotaControl quotas() {
     return new QuotaControl(metadata, transports.calls(), "/");
   }
@@ -224,6 +239,10 @@ final class InProcessCluster implements AutoCloseable {
 
     MetadataClient metadata() {
       return core().session().metadata();
+    }
+
+    CachedReplicas cached() {
+      return core().lent().cached();
     }
 
     LentStatus memory() {

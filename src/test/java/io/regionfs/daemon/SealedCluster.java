@@ -6,18 +6,23 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.admin.ReplicaMessages;
 import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
+import io.regionfs.store.CachedReplica;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** A cluster in this process, and what programs do with sealed files there. */
 final class SealedCluster implements AutoCloseable {
@@ -27,10 +32,12 @@ final class SealedCluster implements AutoCloseable {
   private final List<Host> hosts = new ArrayList<>();
   private final List<ModelFile.Place> directories = new ArrayList<>();
   private final Random random = new Random(35);
+  private final ReplicaControl replicas;
   private int names;
 
   SealedCluster() throws IOException {
     cluster = new InProcessCluster();
+    replicas = cluster.replicas();
   }
 
   void addHosts(Path directory, int count, long memoryBytes) throws Exception {
@@ -75,6 +82,42 @@ final class SealedCluster implements AutoCloseable {
     file.close(host);
     seal(host, file.inode);
     return file;
+  }
+
+  /** As {@code regionfs prefetch}. Returns why files have failed, or an empty text. */
+  String prefetch(Host host, ModelFile... files) {
+    ReplicaMessages.Request request = request(host, files);
+    while (true) {
+      ReplicaMessages.Report report = replicas.prefetch(request).hosts().get(0);
+      assertThat(report.error()).isEmpty();
+      if (report.files().stream().allMatch(ReplicaMessages.Outcome::finished)) {
+        return report.files().stream()
+            .map(ReplicaMessages.Outcome::error)
+            .collect(Collectors.joining());
+      }
+    }
+  }
+
+  /** As {@code regionfs evict}. Returns why the replica stays, or an empty text. */
+  String evict(Host host, ModelFile file) {
+    ReplicaMessages.Report report = replicas.evict(request(host, file)).hosts().get(0);
+    assertThat(report.error()).isEmpty();
+    return report.files().get(0).error();
+  }
+
+  private ReplicaMessages.Request request(Host host, ModelFile... files) {
+    List<Long> inodes = Stream.of(files).map(file -> file.inode.value()).toList();
+    return new ReplicaMessages.Request(
+        ++names, List.of(new ReplicaMessages.Files(host.id().value(), inodes)));
+  }
+
+  static boolean hasWhole(Host host, ModelFile file) {
+    CachedReplica replica = host.cached().find(file.inode);
+    return replica != null && replica.isWhole();
+  }
+
+  Layout layout(ModelFile file) {
+    return cluster.metadata().attributes(file.inode).layout();
   }
 
   static byte[] attribute(String name) {

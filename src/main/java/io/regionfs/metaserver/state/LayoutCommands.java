@@ -13,6 +13,7 @@ import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Reply;
 import java.util.List;
+import java.util.NavigableSet;
 import java.util.function.Predicate;
 
 /**
@@ -31,6 +32,7 @@ import java.util.function.Predicate;
  *   <tr><td>fail-over: the same, after the primary has ended or lost the bytes<td>that backup. It
  *       may shrink the in-sync set, which the former primary cannot enter
  *   <tr><td>a component is added or dropped at the end of the file<td>any node
+ *   <tr><td>restore: a sealed file with a lost part gets one new part<td>its new primary
  * </table>
  */
 final class LayoutCommands {
@@ -128,6 +130,9 @@ final class LayoutCommands {
           .setCurrentLayout(Messages.layout(before))
           .build();
     }
+    if (change.getRestores()) {
+      return restore(file, next, change);
+    }
     LayoutShape.checkChange(before, next);
     for (int i = 0; i < next.parts().size(); i++) {
       if (i < before.parts().size()) {
@@ -138,6 +143,7 @@ final class LayoutCommands {
       }
     }
     for (NodeId host : next.hosts()) {
+      requireDropped(file, host);
       if (before.partOf(host) >= 0 && before.partOf(host) != next.partOf(host)) {
         throw new RefusedException(Errno.EBUSY, "node " + host + " has another part of the file");
       }
@@ -148,6 +154,45 @@ final class LayoutCommands {
     inodes.setLayout(file, next.withVersion(before.version() + 1));
     inodes.quotas().layoutChanged(file, before);
     return FixedReplies.attributes(file);
+  }
+
+  /**
+   * The asker has written all bytes from its cached replica into a new region, or into its own part
+   * and that part's backups. All other hosts are told to drop what they have.
+   */
+  private Reply restore(Inode file, Layout next, ChangeLayout change) {
+    Layout before = file.layout();
+    NodeId asker = new NodeId(change.getNode());
+    if (!Seals.isSealed(file) || !next.equals(before.restoredAt(asker))) {
+      throw new RefusedException(Errno.EPERM, "the file cannot be restored like this");
+    }
+    if (!change.getLost() && before.parts().stream().allMatch(this::hasLivingReplica)) {
+      throw new RefusedException(Errno.EBUSY, "the hosts of the file are at work");
+    }
+    requireNotExported(file);
+    requireUsable(asker);
+    requireDropped(file, asker);
+    for (NodeId host : before.hosts()) {
+      if (next.partOf(host) < 0 && !nodes.isForgotten(host.value())) {
+        inodes.addDead(host.value(), file.id);
+      }
+    }
+    inodes.setLayout(file, next.withVersion(before.version() + 1));
+    inodes.quotas().layoutChanged(file, before);
+    return FixedReplies.attributes(file);
+  }
+
+  private boolean hasLivingReplica(ReplicaSet part) {
+    return part.upToDate().stream().anyMatch(host -> nodes.isLiving(host.value()));
+  }
+
+  /** A host that a restore has told to drop its bytes would drop its new ones, too. */
+  private void requireDropped(Inode file, NodeId host) {
+    NavigableSet<Long> dead = inodes.dead().get(host.value());
+    if (dead != null && dead.contains(file.id)) {
+      throw new RefusedException(
+          Errno.EBUSY, "node " + host + " still has old bytes of the file: try again");
+    }
   }
 
   private void checkPart(Inode file, ReplicaSet before, ReplicaSet next, ChangeLayout change) {

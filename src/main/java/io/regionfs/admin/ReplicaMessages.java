@@ -1,0 +1,33 @@
+package io.regionfs.admin;
+
+import java.util.List;
+
+/** The requests and replies of {@link ControlCommand} about cached replicas of sealed files. */
+public final class ReplicaMessages {
+  private ReplicaMessages() {}
+
+  /**
+   * Has hosts fetch or evict files, or asks how far they are.
+   *
+   * @param ticket a random number, the same in all requests of one command
+   */
+  public record Request(long ticket, List<Files> hosts) {}
+
+  /** The files that one host has not finished yet. */
+  public record Files(long host, List<Long> inodes) {}
+
+  /** One report for each host, in their order. */
+  public record Reports(List<Report> hosts) {}
+
+  /**
+   * @param error why the host does nothing; empty: there is an outcome for each file, in their
+   *     order
+   */
+  public record Report(String error, List<Outcome> files) {}
+
+  /**
+   * @param bytes that the host has, or has freed
+   * @param error why a finished file has failed; empty: it has not
+   */
+  public record Outcome(boolean finished, long bytes, String error) implements Json.Tuple {}
+}

@@ -1,0 +1,125 @@
+package io.regionfs.admin;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.LongConsumer;
+
+/** Has hosts fetch or evict the cached replicas of files. Each host goes on at its own pace. */
+public final class ReplicaRun {
+  /** How many files a host is asked for at a time. */
+  private static final int TOGETHER = 1_000;
+
+  private final ControlClient node;
+  private final ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> command;
+  private final long ticket = ThreadLocalRandom.current().nextLong() | 1;
+  private final List<File> files;
+  private final List<Host> hosts;
+
+  /**
+   * @param path for people
+   */
+  public record File(String path, long inode, long size) {}
+
+  /** Files that have failed for the same cause, and the first of them. */
+  public record Failure(String cause, long files, String path) {}
+
+  /** The files and bytes that a host has now, or has freed. */
+  public record Result(String host, long files, long bytes, List<Failure> failures) {}
+
+  public ReplicaRun(
+      ControlClient node,
+      ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> command,
+      List<HostMessages.Host> hosts,
+      List<File> files) {
+    this.node = node;
+    this.command = command;
+    this.files = files;
+    this.hosts = hosts.stream().map(Host::new).toList();
+  }
+
+  /**
+   * Returns when all files are finished at all hosts.
+   *
+   * @param progress gets the bytes so far of all hosts together, several times a second
+   */
+  public List<Result> run(LongConsumer progress) {
+    for (List<Host> busy = busy(); !busy.isEmpty(); busy = busy()) {
+      var request = new ReplicaMessages.Request(ticket, busy.stream().map(Host::request).toList());
+      List<ReplicaMessages.Report> reports = node.ask(command, request).hosts();
+      for (int i = 0; i < busy.size(); i++) {
+        busy.get(i).take(reports.get(i));
+      }
+      progress.accept(hosts.stream().mapToLong(host -> host.bytes + host.partialBytes).sum());
+    }
+    return hosts.stream().map(Host::result).toList();
+  }
+
+  private List<Host> busy() {
+    return hosts.stream()
+        .filter(host -> !host.asked.isEmpty() || host.next < files.size())
+        .toList();
+  }
+
+  private final class Host {
+    private final HostMessages.Host host;
+    private final Map<String, Failure> failures = new LinkedHashMap<>();
+    private List<File> asked = new ArrayList<>();
+    private int next;
+    private long done;
+    private long bytes;
+    private long partialBytes;
+
+    Host(HostMessages.Host host) {
+      this.host = host;
+    }
+
+    ReplicaMessages.Files request() {
+      while (asked.size() < TOGETHER && next < files.size()) {
+        asked.add(files.get(next++));
+      }
+      return new ReplicaMessages.Files(host.id(), asked.stream().map(File::inode).toList());
+    }
+
+    void take(ReplicaMessages.Report report) {
+      List<File> answered = asked;
+      asked = new ArrayList<>();
+      partialBytes = 0;
+      if (report.error().isEmpty()) {
+        for (int i = 0; i < answered.size(); i++) {
+          take(answered.get(i), report.files().get(i));
+        }
+        return;
+      }
+      answered.forEach(file -> failed(file, report.error()));
+      while (next < files.size()) {
+        failed(files.get(next++), report.error());
+      }
+    }
+
+    private void take(File file, ReplicaMessages.Outcome outcome) {
+      if (!outcome.finished()) {
+        asked.add(file);
+        partialBytes += outcome.bytes();
+      } else if (!outcome.error().isEmpty()) {
+        failed(file, outcome.error());
+      } else if (outcome.bytes() > 0 || command.equals(ControlCommand.PREFETCH)) {
+        done++;
+        bytes += outcome.bytes();
+      }
+    }
+
+    private void failed(File file, String cause) {
+      failures.merge(
+          cause,
+          new Failure(cause, 1, file.path),
+          (first, more) -> new Failure(cause, first.files + 1, first.path));
+    }
+
+    Result result() {
+      return new Result(host.name(), done, bytes, List.copyOf(failures.values()));
+    }
+  }
+}

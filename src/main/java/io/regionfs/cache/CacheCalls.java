@@ -1,0 +1,113 @@
+package io.regionfs.cache;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.proto.CacheCall;
+import io.regionfs.proto.CacheOutcome;
+import io.regionfs.proto.CacheReply;
+import io.regionfs.proto.WantRange;
+import io.regionfs.store.CachedReplica;
+import io.regionfs.store.CachedReplicas;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Answers what other hosts and commands ask about cached replicas. */
+public final class CacheCalls {
+  /** Well within the deadline of a call. */
+  private static final long WANT_MILLIS = 1_000;
+
+  private final SealedFiles files;
+  private final CachedReplicas cached;
+  private final ReplicaAudit audit;
+  private final Prefetches prefetches;
+
+  CacheCalls(SealedFiles files, CachedReplicas cached, ReplicaAudit audit, Prefetches prefetches) {
+    this.files = files;
+    this.cached = cached;
+    this.audit = audit;
+    this.prefetches = prefetches;
+  }
+
+  /** Whether a read-only host may make the call. */
+  public static boolean isReading(CacheCall call) {
+    return call.hasWant()
+        || call.hasRestore()
+        || (call.hasJoin() && call.getJoin().getNumber() == 0);
+  }
+
+  /** Whether {@link #answer} returns at once, so that the transport's thread can call it. */
+  public static boolean isQuick(CacheCall call) {
+    return call.hasWant() || call.hasJoin();
+  }
+
+  /** Never waits for another host. Fails with an {@link FsException}, here or in the result. */
+  public CompletableFuture<CacheReply> answer(CacheCall call) {
+    CacheReply.Builder reply = CacheReply.newBuilder();
+    switch (call.getCallCase()) {
+      case WANT -> {
+        return want(call.getWant());
+      }
+      case PREFETCH -> {
+        return prefetches.ask(call.getPrefetch());
+      }
+      case JOIN -> reply.addAllHolders(files.peers().tracker().join(call.getJoin()));
+      case ANNOUNCE -> call.getAnnounce().getReplicasList().forEach(files.peers().tracker()::note);
+      case EVICT ->
+          call.getEvict().getInodesList().forEach(inode -> reply.addOutcomes(evict(inode)));
+      case RESTORE ->
+          call.getRestore().getInodesList().stream()
+              .filter(inode -> audit.willRestore(new InodeId(inode)))
+              .forEach(reply::addInodes);
+      case CALL_NOT_SET -> throw new FsException(Errno.EOPNOTSUPP, "an unknown call to the cache");
+    }
+    return CompletableFuture.completedFuture(reply.build());
+  }
+
+  private CompletableFuture<CacheReply> want(WantRange range) {
+    CachedReplica replica = cached.find(new InodeId(range.getReplica().getInode()));
+    if (replica == null || replica.number() != range.getReplica().getNumber()) {
+      throw new FsException(Errno.EIO, "the replica was evicted");
+    }
+    long offset = range.getOffset();
+    if (offset < 0
+        || range.getLength() <= 0
+        || offset > replica.file().size() - range.getLength()) {
+      throw new FsException(Errno.EINVAL, "a range beyond the file");
+    }
+    CompletableFuture<Void> present =
+        replica.isWhole()
+            ? CompletableFuture.completedFuture(null)
+            : files.fetchOf(replica).need(offset, range.getLength());
+    return present
+        .handle((done, failure) -> ready(replica, failure))
+        .completeOnTimeout(CacheReply.getDefaultInstance(), WANT_MILLIS, TimeUnit.MILLISECONDS);
+  }
+
+  /** Always EIO: the caller would take another errno for a failure of this host itself. */
+  private static CacheReply ready(CachedReplica replica, @Nullable Throwable failure) {
+    if (failure != null || replica.isEvicted()) {
+      throw new FsException(
+          Errno.EIO, failure == null ? "the replica was evicted" : failure.toString());
+    }
+    return CacheReply.newBuilder().setReady(true).setWhole(replica.isWhole()).build();
+  }
+
+  private CacheOutcome evict(long inode) {
+    CacheOutcome.Builder outcome = CacheOutcome.newBuilder().setFinished(true);
+    CachedReplica replica = cached.find(new InodeId(inode));
+    if (replica == null) {
+      return outcome.build();
+    }
+    audit.holdIfHostsAway(replica);
+    if (cached.evict(replica)) {
+      outcome.setBytes(replica.file().size());
+    } else if (replica.isLastCopy()) {
+      outcome.setError("its home is away, so this may be its last copy");
+    } else if (!replica.isEvicted()) {
+      outcome.setError("programs have it open or mapped: try again when they have ended");
+    }
+    return outcome.build();
+  }
+}

@@ -1,0 +1,168 @@
+package io.regionfs.cache;
+
+import io.regionfs.data.RemoteRegions;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.CacheCall;
+import io.regionfs.proto.CacheReply;
+import io.regionfs.proto.CachedAt;
+import io.regionfs.proto.CachedList;
+import io.regionfs.store.CachedReplica;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The other hosts that keep cached replicas or track them. Safe for use by many threads. */
+final class Peers {
+  private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
+
+  /** A host that did not answer is left out for this long, or each file would wait for it. */
+  private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private static final int FILES_PER_CALL = 2_000;
+  private static final long SPREAD = 0x9E3779B97F4A7C15L; // 2^64 / golden ratio
+
+  private final NodeId self;
+  private final Metadata metadata;
+  private final RemoteRegions regions;
+  private final Tracker tracker = new Tracker();
+  private final Map<NodeId, Long> silentSince = new ConcurrentHashMap<>();
+
+  /**
+   * @param regions gives up after a few seconds
+   */
+  Peers(NodeId self, Metadata metadata, RemoteRegions regions) {
+    this.self = self;
+    this.metadata = metadata;
+    this.regions = regions;
+  }
+
+  NodeId self() {
+    return self;
+  }
+
+  RemoteRegions regions() {
+    return regions;
+  }
+
+  /** Of the files that this host tracks. */
+  Tracker tracker() {
+    return tracker;
+  }
+
+  /** The living hosts that can keep cached replicas. */
+  List<NodeId> living() {
+    return metadata.recentNodes().stream()
+        .filter(node -> node.isLender() && node.knowsLayouts())
+        .map(ClusterNode::id)
+        .toList();
+  }
+
+  /** The file's home if that can track it, or else a host that all choose by rendezvous hashing. */
+  NodeId trackerOf(Attributes file, List<NodeId> living) {
+    return living.contains(file.home())
+        ? file.home()
+        : living.stream().max(Comparator.comparing(host -> rank(file.inode(), host))).orElse(self);
+  }
+
+  private static long rank(InodeId inode, NodeId host) {
+    return new SplittableRandom(inode.value() * SPREAD + host.value()).nextLong();
+  }
+
+  CachedAt own(InodeId inode, long number) {
+    return CachedAt.newBuilder()
+        .setInode(inode.value())
+        .setNode(self.value())
+        .setNumber(number)
+        .build();
+  }
+
+  /**
+   * The replicas from which this host may read, the best first. None if the tracker is silent.
+   *
+   * @param number of the replica that this host begins to fill; 0: it only reads
+   */
+  List<CachedAt> join(Attributes file, long number) {
+    List<NodeId> living = living();
+    NodeId host = trackerOf(file, living);
+    CachedAt own = own(file.inode(), number);
+    List<CachedAt> holders = List.of();
+    try {
+      holders =
+          host.equals(self)
+              ? tracker.join(own)
+              : ask(host, CacheCall.newBuilder().setJoin(own)).getHoldersList();
+    } catch (FsException e) {
+      failed(host, e);
+    }
+    return holders.stream()
+        .filter(one -> one.getNode() != self.value() && living.contains(new NodeId(one.getNode())))
+        .toList();
+  }
+
+  /** Has the trackers remember whole replicas of this host. */
+  void announce(List<CachedReplica> replicas) {
+    List<NodeId> living = living();
+    Map<NodeId, List<CachedAt>> byTracker = new HashMap<>();
+    for (CachedReplica replica : replicas) {
+      byTracker
+          .computeIfAbsent(trackerOf(replica.file(), living), host -> new ArrayList<>())
+          .add(own(replica.inode(), replica.number()));
+    }
+    byTracker.forEach((host, all) -> inBatches(host, all, some -> announce(host, some)));
+  }
+
+  private void announce(NodeId host, List<CachedAt> replicas) {
+    var unused =
+        ask(
+            host,
+            CacheCall.newBuilder().setAnnounce(CachedList.newBuilder().addAllReplicas(replicas)));
+  }
+
+  /** Passes on as many as fit into a call, until the host fails. */
+  <T> void inBatches(NodeId host, List<T> all, Consumer<List<T>> call) {
+    try {
+      for (int from = 0; from < all.size(); from += FILES_PER_CALL) {
+        call.accept(all.subList(from, Math.min(all.size(), from + FILES_PER_CALL)));
+      }
+    } catch (FsException e) {
+      failed(host, e);
+    }
+  }
+
+  CacheReply ask(NodeId host, CacheCall.Builder call) {
+    if (isSilent(host)) {
+      throw new FsException(Errno.EIO, "node " + host + " did not answer a moment ago");
+    }
+    return regions.askCache(host, call);
+  }
+
+  boolean isSilent(NodeId host) {
+    Long since = silentSince.get(host);
+    return since != null && System.nanoTime() - since < SILENCE_NANOS;
+  }
+
+  /** The caller goes on without the host. An interrupt is thrown again. */
+  void failed(NodeId host, FsException failure) {
+    if (failure.errno() == Errno.EINTR) {
+      throw failure;
+    }
+    if (failure.errno() == Errno.ETIMEDOUT) {
+      silentSince.put(host, System.nanoTime());
+    }
+    LOG.debug("Going on without node {}: {}", host, failure.getMessage());
+  }
+}

@@ -1,0 +1,133 @@
+package io.regionfs.cache;
+
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Seal;
+import io.regionfs.proto.CacheOutcome;
+import io.regionfs.proto.CacheReply;
+import io.regionfs.proto.Prefetch;
+import io.regionfs.store.CachedReplica;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Fetches files because a command asks for it. The command repeats its question until each file is
+ * finished. A file for which it has stopped asking is not begun. Safe for use by many threads.
+ */
+final class Prefetches implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Prefetches.class);
+
+  /** Small files take a few round trips each, so many are fetched at once. */
+  private static final int THREADS = 16;
+
+  private static final long ANSWER_MILLIS = 200;
+  private static final long ABANDONED_NANOS = TimeUnit.SECONDS.toNanos(15);
+
+  private final Metadata metadata;
+  private final SealedFiles files;
+  private final ExecutorService threads = FetchThreads.pool(THREADS, "cache-prefetch");
+  private final Map<Key, Task> tasks = new ConcurrentHashMap<>();
+
+  private record Key(long ticket, InodeId inode) {}
+
+  Prefetches(Metadata metadata, SealedFiles files) {
+    this.metadata = metadata;
+    this.files = files;
+  }
+
+  /** Completes when all files are finished, or with their progress after a moment. */
+  CompletableFuture<CacheReply> ask(Prefetch prefetch) {
+    List<Task> asked = new ArrayList<>();
+    for (long inode : prefetch.getInodesList()) {
+      Task task =
+          tasks.computeIfAbsent(new Key(prefetch.getTicket(), new InodeId(inode)), Task::new);
+      task.askedNanos = System.nanoTime();
+      asked.add(task);
+    }
+    return CompletableFuture.allOf(
+            asked.stream().map(task -> task.outcome).toArray(CompletableFuture<?>[]::new))
+        .completeOnTimeout(null, ANSWER_MILLIS, TimeUnit.MILLISECONDS)
+        .thenApply(
+            done ->
+                CacheReply.newBuilder()
+                    .addAllOutcomes(asked.stream().map(Task::progress).toList())
+                    .build());
+  }
+
+  void forgetAbandoned() {
+    tasks.values().removeIf(task -> System.nanoTime() - task.askedNanos > ABANDONED_NANOS);
+  }
+
+  @Override
+  public void close() {
+    FetchThreads.end(threads);
+  }
+
+  private final class Task {
+    private final Key key;
+    private final CompletableFuture<CacheOutcome> outcome;
+    private volatile long askedNanos = System.nanoTime();
+    private volatile @Nullable CachedReplica replica;
+
+    Task(Key key) {
+      this.key = key;
+      this.outcome = CompletableFuture.supplyAsync(this::run, threads);
+    }
+
+    CacheOutcome progress() {
+      CachedReplica filling = replica;
+      return outcome.getNow(
+          CacheOutcome.newBuilder().setBytes(filling == null ? 0 : filling.presentBytes()).build());
+    }
+
+    private CacheOutcome run() {
+      CacheOutcome.Builder finished = CacheOutcome.newBuilder().setFinished(true);
+      try {
+        return finished.setBytes(fetch()).build();
+      } catch (FsException e) {
+        LOG.debug("File {} is not prefetched: {}", key.inode, e.getMessage());
+        return finished.setError(e.detail()).build();
+      }
+    }
+
+    /** Returns the file's size. */
+    private long fetch() {
+      if (System.nanoTime() - askedNanos > ABANDONED_NANOS) {
+        throw new FsException(Errno.ETIMEDOUT, "the command has paused: run it again");
+      }
+      Attributes file = metadata.attributes(key.inode);
+      if (!file.isSealed()) {
+        throw new FsException(
+            Errno.EINVAL,
+            file.seal() == Seal.PENDING
+                ? "it is still being written: try again after its last close"
+                : "it is not sealed: run regionfs seal first");
+      }
+      if (file.size() == 0 || files.needsNoReplica(file)) {
+        return file.size();
+      }
+      CachedReplica filling = files.begin(file, key.ticket);
+      replica = filling;
+      if (filling != null && !filling.isWhole()) {
+        files.fetchOf(filling).complete();
+      }
+      if (filling == null || filling.isEvicted()) {
+        throw new FsException(
+            Errno.ENOSPC,
+            "the host has no free memory for it: remove files, or give it more --memory");
+      }
+      return file.size();
+    }
+  }
+}

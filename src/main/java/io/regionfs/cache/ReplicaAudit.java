@@ -1,0 +1,227 @@
+package io.regionfs.cache;
+
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.store.CachedReplica;
+import io.regionfs.store.CachedReplicas;
+import io.regionfs.threads.DaemonThreads;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Compares this host's cached replicas with their files: every few seconds, when a host has ended,
+ * and when a reader has found a file lost. A round
+ *
+ * <ol>
+ *   <li>holds the whole replicas of files whose hosts have ended, so that they are not evicted,
+ *   <li>announces the whole replicas to their trackers,
+ *   <li>asks the primaries which of the files they do not have, and the service about only these,
+ *   <li>evicts the replicas of removed files, and has {@link Restores} bring back lost ones.
+ * </ol>
+ */
+final class ReplicaAudit implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicaAudit.class);
+  private static final long TICK_MILLIS = 200;
+  private static final long SHORTEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final long LONGEST_PAUSE_NANOS = Tracker.MEMORY.dividedBy(3).toNanos();
+
+  /** A pause is this many times as long as the round before it. */
+  private static final int IDLE_FACTOR = 20;
+
+  private static final int THREADS = 8;
+
+  private final MetadataClient metadata;
+  private final CachedReplicas cached;
+  private final SealedFiles files;
+  private final Peers peers;
+  private final Restores restores;
+  private final AtomicBoolean urgent = new AtomicBoolean();
+  private final ExecutorService workers = FetchThreads.pool(THREADS, "cache-restore");
+
+  /** One watches the hosts, also while the other is in a long round. */
+  private final ScheduledExecutorService timers =
+      Executors.newScheduledThreadPool(2, DaemonThreads.numbered("cache-audit"));
+
+  /** Only for {@link #watchHosts}. */
+  private Set<NodeId> living = Set.of();
+
+  /** Only for {@link #auditIfDue}. */
+  private long dueNanos = System.nanoTime() + SHORTEST_PAUSE_NANOS;
+
+  ReplicaAudit(SealedFiles.Host host, SealedFiles files) {
+    this.metadata = host.metadata();
+    this.cached = host.memory().cached();
+    this.files = files;
+    this.peers = files.peers();
+    this.restores = new Restores(host, peers);
+  }
+
+  @SuppressWarnings("FutureReturnValueIgnored") // the tasks report their own failures
+  void start() {
+    for (Runnable task : List.<Runnable>of(this::watchHosts, this::auditIfDue)) {
+      timers.scheduleWithFixedDelay(
+          () -> logged(task), TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private static void logged(Runnable task) {
+    try {
+      task.run();
+    } catch (FsException e) {
+      LOG.debug("Cached replicas are looked after again soon: {}", e.getMessage());
+    } catch (RuntimeException e) {
+      LOG.error("Cached replicas are looked after again soon", e);
+    }
+  }
+
+  private void watchHosts() {
+    if (cached.all().isEmpty()) {
+      return;
+    }
+    Set<NodeId> now =
+        metadata.recentNodes().stream()
+            .filter(ClusterNode::isLender)
+            .map(ClusterNode::id)
+            .collect(Collectors.toSet());
+    if (!now.equals(living)) {
+      living = now;
+      cached.all().forEach(replica -> holdUnless(now::contains, replica));
+      urgent.set(true);
+    }
+  }
+
+  void holdIfHostsAway(CachedReplica replica) {
+    holdUnless(metadata::isAlive, replica);
+  }
+
+  private static void holdUnless(Predicate<NodeId> alive, CachedReplica replica) {
+    if (replica.isWhole()
+        && replica.file().layout().parts().stream()
+            .anyMatch(part -> part.upToDate().stream().noneMatch(alive))) {
+      replica.setLastCopy(true);
+    }
+  }
+
+  /** Another host has found the file lost. */
+  boolean willRestore(InodeId inode) {
+    CachedReplica replica = cached.find(inode);
+    if (replica == null || !replica.isWhole() || restores.hasFailed(replica)) {
+      return false;
+    }
+    replica.setLastCopy(true);
+    urgent.set(true);
+    return !replica.isEvicted();
+  }
+
+  private void auditIfDue() {
+    long start = System.nanoTime();
+    if (!urgent.getAndSet(false) && start - dueNanos < 0) {
+      return;
+    }
+    try {
+      files.sweep();
+      if (!cached.all().isEmpty()) {
+        audit(List.copyOf(cached.all()));
+      }
+    } finally {
+      long pause = Math.max(SHORTEST_PAUSE_NANOS, IDLE_FACTOR * (System.nanoTime() - start));
+      dueNanos = System.nanoTime() + Math.min(pause, LONGEST_PAUSE_NANOS);
+    }
+  }
+
+  private void audit(List<CachedReplica> replicas) {
+    peers.announce(replicas.stream().filter(CachedReplica::isWhole).toList());
+    Set<CachedReplica> lost = ConcurrentHashMap.newKeySet();
+    forEach(suspects(replicas), replica -> examine(replica, lost));
+    forEach(restores.leftToThisHost(lost), restores::restore);
+  }
+
+  /** Those whose file may be removed, moved or lost. */
+  private Set<CachedReplica> suspects(List<CachedReplica> replicas) {
+    Set<CachedReplica> suspects = new HashSet<>();
+    Map<NodeId, List<InodeId>> byPrimary = new HashMap<>();
+    for (CachedReplica replica : replicas) {
+      if (replica.isLastCopy() || files.needsNoReplica(replica.file())) {
+        suspects.add(replica);
+      } else {
+        for (NodeId host : replica.file().layout().primaries()) {
+          byPrimary.computeIfAbsent(host, key -> new ArrayList<>()).add(replica.inode());
+        }
+      }
+    }
+    byPrimary.forEach(
+        (host, inodes) ->
+            peers.inBatches(
+                host,
+                inodes,
+                some ->
+                    restores.missingAt(host, some).stream()
+                        .map(cached::find)
+                        .filter(Objects::nonNull)
+                        .forEach(suspects::add)));
+    return suspects;
+  }
+
+  private void examine(CachedReplica replica, Set<CachedReplica> lost) {
+    Attributes file;
+    try {
+      file = metadata.attributes(replica.inode());
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      replica.setLastCopy(false);
+      boolean unused = cached.evict(replica);
+      return;
+    }
+    replica.seen(file);
+    boolean last = replica.isWhole() && restores.isLost(file);
+    replica.setLastCopy(last);
+    if (last) {
+      lost.add(replica);
+    } else if (files.needsNoReplica(file)) {
+      boolean unused = cached.evict(replica);
+    }
+  }
+
+  private void forEach(Collection<CachedReplica> replicas, Consumer<CachedReplica> task) {
+    List<Callable<Object>> tasks =
+        replicas.stream()
+            .map(replica -> Executors.callable(() -> logged(() -> task.accept(replica))))
+            .toList();
+    try {
+      var unused = workers.invokeAll(tasks);
+    } catch (InterruptedException | RejectedExecutionException e) {
+      throw new FsException(Errno.EINTR, "this node is leaving", e);
+    }
+  }
+
+  @Override
+  public void close() {
+    FetchThreads.end(timers, workers);
+  }
+}

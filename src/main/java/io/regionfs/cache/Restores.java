@@ -1,0 +1,186 @@
+package io.regionfs.cache;
+
+import io.regionfs.data.Regions;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
+import io.regionfs.proto.CacheCall;
+import io.regionfs.proto.InodeList;
+import io.regionfs.replication.Replicator;
+import io.regionfs.store.CachedReplica;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentRegion;
+import io.regionfs.store.LocalRegion;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.WeakHashMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes this host the home of sealed files that their own hosts have lost. It copies the cached
+ * replica into a region first, and changes the layout afterwards. Safe for use by many threads.
+ */
+final class Restores {
+  private static final Logger LOG = LoggerFactory.getLogger(Restores.class);
+
+  /** Larger files are copied one at a time, because their memory is taken twice meanwhile. */
+  private static final long LARGE_BYTES = 16 << 20;
+
+  private final NodeId self;
+  private final MetadataClient metadata;
+  private final LentMemory memory;
+  private final Replicator replicator;
+  private final Regions regions;
+  private final Peers peers;
+  private final Object large = new Object();
+
+  /** This host tries these again, but nobody should wait for that. */
+  private final Set<CachedReplica> failed =
+      Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+
+  Restores(SealedFiles.Host host, Peers peers) {
+    this.self = host.self();
+    this.metadata = host.metadata();
+    this.memory = host.memory();
+    this.replicator = host.replicator();
+    this.regions = host.regions();
+    this.peers = peers;
+  }
+
+  /** Those of the files of which a host has no bytes. All of them if it has ended. */
+  List<InodeId> missingAt(NodeId host, List<InodeId> inodes) {
+    if (!metadata.isAlive(host)) {
+      return inodes;
+    }
+    return peers
+        .regions()
+        .findMissing(inodes, host, NodeId.NONE)
+        .getMissing()
+        .getInodesList()
+        .stream()
+        .map(InodeId::new)
+        .toList();
+  }
+
+  boolean isLost(Attributes file) {
+    return lostPart(file) != null;
+  }
+
+  /** A part that neither its primary nor a backup in sync can serve; null if there is none. */
+  private @Nullable ReplicaSet lostPart(Attributes file) {
+    for (ReplicaSet part : file.layout().parts()) {
+      if (part.upToDate().stream()
+          .noneMatch(host -> missingAt(host, List.of(file.inode())).isEmpty())) {
+        return part;
+      }
+    }
+    return null;
+  }
+
+  boolean hasFailed(CachedReplica replica) {
+    return failed.contains(replica);
+  }
+
+  /** Of several hosts with a whole replica, the one with the lowest number restores the file. */
+  List<CachedReplica> leftToThisHost(Collection<CachedReplica> lost) {
+    Map<Long, CachedReplica> left = new HashMap<>();
+    lost.forEach(replica -> left.put(replica.inode().value(), replica));
+    for (NodeId host : peers.living()) {
+      if (host.value() < self.value()) {
+        peers.inBatches(
+            host,
+            List.copyOf(left.keySet()),
+            some ->
+                peers
+                    .ask(
+                        host,
+                        CacheCall.newBuilder()
+                            .setRestore(InodeList.newBuilder().addAllInodes(some)))
+                    .getInodesList()
+                    .forEach(left::remove));
+      }
+    }
+    return List.copyOf(left.values());
+  }
+
+  /**
+   * @param replica is whole, and held as the last copy
+   */
+  void restore(CachedReplica replica) {
+    try {
+      if (replica.bytes() > LARGE_BYTES) {
+        synchronized (large) {
+          restoreIfLost(replica);
+        }
+      } else {
+        restoreIfLost(replica);
+      }
+    } catch (FsException e) {
+      boolean overtaken = e.errno() == Errno.ESTALE || e.errno() == Errno.ENOENT;
+      if (!overtaken && failed.add(replica)) {
+        LOG.warn(
+            "File {} is lost but for cached replicas, and this host cannot become its home yet: {}",
+            replica.inode(),
+            e.getMessage());
+      }
+    }
+  }
+
+  private void restoreIfLost(CachedReplica replica) {
+    Attributes file = metadata.attributes(replica.inode());
+    ReplicaSet lost = lostPart(file);
+    if (lost == null) {
+      return;
+    }
+    boolean hostAlive = lost.upToDate().stream().anyMatch(metadata::isAlive);
+    Consumer<LentRegion> claim =
+        region -> {
+          copy(replica, region);
+          region.changes().setModified(file.mtime());
+          metadata.restore(file.inode(), file.layout(), self, hostAlive);
+        };
+    memory.cached().replaceByRegion(replica, () -> becomeHome(file, claim));
+    failed.remove(replica);
+    LOG.info("This host has restored file {} from its cached replica", file.inode());
+  }
+
+  private void becomeHome(Attributes file, Consumer<LentRegion> claim) {
+    switch (file.layout().roleOf(self)) {
+      case NONE -> replicator.restore(file, claim);
+      case PRIMARY -> {
+        // Its own part gets the bytes of the others. That harms nothing if the service refuses.
+        LentRegion own = memory.find(file.inode());
+        claim.accept(own);
+        memory.reportMemory(own);
+      }
+      case IN_SYNC, SYNCING ->
+          throw new FsException(Errno.EBUSY, "it has a backup of a part of the file");
+    }
+  }
+
+  private void copy(CachedReplica replica, LentRegion region) {
+    LocalRegion target = new LocalRegion(region);
+    try (TransferBuffer buffer = regions.newBuffer(replica.lengthOf(0))) {
+      for (int piece = 0; piece < replica.pieces(); piece++) {
+        long offset = CachedReplica.startOf(piece);
+        if (Thread.currentThread().isInterrupted()
+            || !replica.read(offset, replica.lengthOf(piece), buffer)) {
+          throw new FsException(Errno.ESTALE, "the cached replica is gone");
+        }
+        target.write(offset, buffer, 0, replica.lengthOf(piece));
+      }
+    }
+  }
+}

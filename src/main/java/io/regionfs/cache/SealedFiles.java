@@ -1,0 +1,157 @@
+package io.regionfs.cache;
+
+import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.Region;
+import io.regionfs.data.Regions;
+import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.SealedCache;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.replication.Replicator;
+import io.regionfs.store.CachedReplica;
+import io.regionfs.store.CachedReplicas;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentRegion;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The sealed files that this host uses: opens them, and fetches their cached replicas. {@link
+ * CacheCalls} answers other hosts. Safe for use by many threads.
+ */
+public final class SealedFiles implements SealedCache, AutoCloseable {
+  private final LentMemory memory;
+  private final CachedReplicas cached;
+  private final Regions regions;
+  private final Peers peers;
+  private final boolean lends;
+  private final FetchThreads threads;
+  private final Map<CachedReplica, Fetch> fetches = new ConcurrentHashMap<>();
+  private final ReplicaAudit audit;
+  private final Prefetches prefetches;
+  private final CacheCalls calls;
+
+  /**
+   * The parts of a node that the cache borrows.
+   *
+   * @param regions all of the cluster, as programs reach them
+   * @param peers other hosts, over connections of their own; it gives up after a few seconds
+   * @param lends false on a read-only host, which keeps no replicas
+   */
+  public record Host(
+      NodeId self,
+      MetadataClient metadata,
+      LentMemory memory,
+      Replicator replicator,
+      Regions regions,
+      RemoteRegions peers,
+      boolean lends) {}
+
+  public SealedFiles(Host host) {
+    this.memory = host.memory;
+    this.cached = memory.cached();
+    this.regions = host.regions;
+    this.lends = host.lends;
+    this.peers = new Peers(host.self, host.metadata, host.peers);
+    this.threads = new FetchThreads(regions);
+    this.audit = new ReplicaAudit(host, this);
+    this.prefetches = new Prefetches(host.metadata, this);
+    this.calls = new CacheCalls(this, cached, audit, prefetches);
+    audit.start();
+  }
+
+  public CacheCalls calls() {
+    return calls;
+  }
+
+  Peers peers() {
+    return peers;
+  }
+
+  CachedReplicas.Counts counts() {
+    return cached.counts();
+  }
+
+  @Override
+  @MustBeClosed
+  public Region open(Attributes file) {
+    return needsNoReplica(file) ? source(file) : new SealedRegion(this, cached, file);
+  }
+
+  /** Whether this host has a region with all of the file, which programs use as they would one. */
+  boolean needsNoReplica(Attributes file) {
+    LentRegion region = isOnlyPrimary(file) ? memory.findOrNull(file.inode()) : null;
+    return region != null && region.mayPassThrough();
+  }
+
+  boolean isOnlyPrimary(Attributes file) {
+    return file.home().equals(peers.self()) && !file.layout().hasSeveralParts();
+  }
+
+  /** Where the file is kept: the source of last resort. */
+  @MustBeClosed
+  Region source(Attributes file) {
+    return regions.open(file.inode(), file.layout(), false);
+  }
+
+  /** All bytes of a small file with one call; null if {@link #source} has to be read instead. */
+  byte @Nullable [] readSmallSource(Attributes file) {
+    return file.layout().hasSeveralParts()
+        ? null
+        : regions.readSmall(List.of(file.inode()), file.home()).get(file.inode());
+  }
+
+  /** As {@link CachedReplicas#findOrCreate}. Its bytes come when its {@link Fetch} is asked. */
+  @Nullable CachedReplica begin(Attributes file, long ticket) {
+    return lends && !memory.isDraining() ? cached.findOrCreate(file, ticket) : null;
+  }
+
+  Fetch fetchOf(CachedReplica replica) {
+    return fetches.computeIfAbsent(
+        replica,
+        key ->
+            new Fetch(
+                replica,
+                new Upstream(this, replica.file(), replica.number()),
+                threads,
+                () -> fetches.remove(replica)));
+  }
+
+  /** Frees what finished fetches and silent hosts have left. */
+  void sweep() {
+    fetches.values().forEach(Fetch::endIfOver);
+    if (fetches.isEmpty()) {
+      threads.freeBuffers();
+    }
+    prefetches.forgetAbandoned();
+    peers.tracker().forgetSilent();
+  }
+
+  static FsException interrupted(InodeId file, InterruptedException e) {
+    return new FsException(Errno.EINTR, "interrupted while file " + file + " is fetched", e);
+  }
+
+  /** What the caller throws for the failure of another thread. */
+  static FsException failure(Throwable thrown) {
+    boolean wrapped = thrown instanceof ExecutionException || thrown instanceof CompletionException;
+    Throwable cause = wrapped ? thrown.getCause() : thrown;
+    return cause instanceof FsException e && e.errno() != Errno.EINTR
+        ? new FsException(e.errno(), e.detail(), e)
+        : new FsException(Errno.EIO, "the fetch has ended: " + cause, thrown);
+  }
+
+  @Override
+  public void close() {
+    audit.close();
+    prefetches.close();
+    threads.close();
+  }
+}

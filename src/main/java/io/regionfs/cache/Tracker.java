@@ -1,0 +1,68 @@
+package io.regionfs.cache;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.proto.CachedAt;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Knows which hosts have cached replicas of some files, in the order in which they began to fetch.
+ * Each host fetches from the one before it. So the hosts form a chain, each sends the file once,
+ * and no host waits for one that waits for it. Safe for use by many threads.
+ */
+final class Tracker {
+  /** Hosts do not report evictions. They announce what they still have, more often than this. */
+  static final Duration MEMORY = Duration.ofMinutes(5);
+
+  private static final int MOST_NAMED = 64;
+
+  private record Holder(CachedAt replica, long heardNanos) {}
+
+  private final Map<Long, List<Holder>> holders = new ConcurrentHashMap<>();
+
+  /** As {@code CacheCall.join}. */
+  synchronized List<CachedAt> join(CachedAt replica) {
+    List<Holder> all = holders.getOrDefault(replica.getInode(), List.of());
+    int earlier = replica.getNumber() == 0 ? all.size() : note(replica);
+    List<CachedAt> named = new ArrayList<>();
+    for (int i = earlier - 1; i >= 0 && named.size() < MOST_NAMED; i--) {
+      named.add(all.get(i).replica);
+    }
+    return named;
+  }
+
+  /** Returns the holder's place in the order. */
+  @CanIgnoreReturnValue
+  synchronized int note(CachedAt replica) {
+    List<Holder> all = holders.computeIfAbsent(replica.getInode(), inode -> new ArrayList<>(2));
+    Holder heard = new Holder(replica, System.nanoTime());
+    for (int i = 0; i < all.size(); i++) {
+      if (all.get(i).replica.equals(replica)) {
+        all.set(i, heard);
+        return i;
+      }
+    }
+    all.removeIf(holder -> holder.replica.getNode() == replica.getNode());
+    all.add(heard);
+    return all.size() - 1;
+  }
+
+  void forgetSilent() {
+    for (long inode : holders.keySet()) {
+      forgetSilent(inode);
+    }
+  }
+
+  private synchronized void forgetSilent(long inode) {
+    long now = System.nanoTime();
+    holders.computeIfPresent(
+        inode,
+        (key, all) -> {
+          all.removeIf(holder -> now - holder.heardNanos > MEMORY.toNanos());
+          return all.isEmpty() ? null : all;
+        });
+  }
+}

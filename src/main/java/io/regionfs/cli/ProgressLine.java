@@ -1,0 +1,36 @@
+package io.regionfs.cli;
+
+import io.regionfs.posix.Processes;
+import java.io.PrintWriter;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/** A line on a terminal that says how far long work is. Elsewhere it prints nothing. */
+final class ProgressLine implements AutoCloseable {
+  private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+  private static final String CLEAR = "\r\033[K";
+
+  private final PrintWriter err;
+  private final boolean shows = Processes.isErrorTerminal();
+  private long shownAt = System.nanoTime();
+
+  ProgressLine(PrintWriter err) {
+    this.err = err;
+  }
+
+  void show(Supplier<String> text) {
+    if (shows && System.nanoTime() - shownAt > PAUSE_NANOS) {
+      shownAt = System.nanoTime();
+      err.print(CLEAR + text.get());
+      err.flush();
+    }
+  }
+
+  @Override
+  public void close() {
+    if (shows) {
+      err.print(CLEAR);
+      err.flush();
+    }
+  }
+}

@@ -1,0 +1,154 @@
+package io.regionfs.cli;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.FileMessages;
+import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.ReplicaMessages;
+import io.regionfs.admin.ReplicaRun;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.model.UserInput;
+import io.regionfs.posix.TerminalText;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** The arguments and the output that {@code prefetch} and {@code evict} share. */
+final class ReplicaArguments {
+  private static final String ALL = "all";
+  private static final int MOST_CAUSES = 5;
+
+  @Spec(Spec.Target.MIXEE)
+  private @Nullable CommandSpec spec;
+
+  @Option(
+      names = "--hosts",
+      paramLabel = "HOST",
+      split = ",",
+      description = "Names of hosts, or 'all' for all that lend memory. Default: this host.")
+  private List<String> names = List.of();
+
+  @Mixin private JsonOption json = new JsonOption();
+
+  @Parameters(
+      paramLabel = "PATH",
+      arity = "1..*",
+      description = "Sealed files, and directories with everything below them.")
+  private List<Path> paths = List.of();
+
+  /** The output of {@code --json}. */
+  record Results(List<ReplicaRun.Result> hosts) {}
+
+  /**
+   * @param done what has happened to the files that count, such as "evicted"
+   */
+  int run(ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> command, String done) {
+    List<MountedPath> found = paths.stream().map(MountedPath::of).toList();
+    RunningMounts.Entry node = found.get(0).node();
+    if (!found.stream().allMatch(path -> path.node().equals(node))) {
+      throw new CommandException("the paths are in several mounts: give those of one at a time");
+    }
+    List<HostMessages.Host> hosts = hosts(node);
+    List<ReplicaRun.File> files = files(found);
+    long total = hosts.size() * files.stream().mapToLong(ReplicaRun.File::size).sum();
+    PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
+    List<ReplicaRun.Result> results;
+    try (ProgressLine line = new ProgressLine(err)) {
+      results =
+          new ReplicaRun(node.control(), command, hosts, files)
+              .run(
+                  bytes ->
+                      line.show(
+                          () -> Sizes.format(bytes) + " of " + Sizes.format(total) + " " + done));
+    }
+    json.print(new Results(results), out -> results.forEach(one -> out.println(line(one, done))));
+    checkFailures(results, err, done);
+    return Main.DONE;
+  }
+
+  private List<HostMessages.Host> hosts(RunningMounts.Entry node) {
+    List<HostMessages.Host> all =
+        node.control().ask(ControlCommand.HOSTS).hosts().stream()
+            .filter(host -> !host.program())
+            .toList();
+    List<String> known =
+        Stream.concat(Stream.of(ALL), all.stream().map(HostMessages.Host::name)).toList();
+    List<String> wanted =
+        names.isEmpty()
+            ? List.of(node.control().ask(ControlCommand.STATUS).node().name())
+            : names.stream().map(name -> UserInput.hostName(name, known)).toList();
+    for (String name : wanted) {
+      if (!known.contains(name)) {
+        throw new CommandException(
+            "the cluster has no host " + name + ": see 'regionfs host list'");
+      }
+    }
+    // A host that has ended may have the name of one that is up.
+    Map<String, HostMessages.Host> chosen = new LinkedHashMap<>();
+    for (HostMessages.Host host : all) {
+      if (wanted.contains(host.name())
+          || (wanted.contains(ALL) && host.alive() && !host.readOnly())) {
+        chosen.merge(host.name(), host, (one, other) -> one.alive() ? one : other);
+      }
+    }
+    return List.copyOf(chosen.values());
+  }
+
+  private static List<ReplicaRun.File> files(List<MountedPath> paths) {
+    Map<Long, ReplicaRun.File> files = new LinkedHashMap<>();
+    Consumer<ReplicaRun.File> add = file -> files.putIfAbsent(file.inode(), file);
+    for (MountedPath path : paths) {
+      if (Files.isDirectory(path.path())) {
+        path.tree()
+            .forEach(
+                found -> {
+                  FileMessages.Entry entry = found.entry();
+                  if (entry.isFile()) {
+                    add.accept(new ReplicaRun.File(found.shownPath(), entry.inode(), entry.size()));
+                  }
+                });
+      } else {
+        long size = path.path().toFile().length();
+        add.accept(new ReplicaRun.File(path.path().toString(), path.inode(), size));
+      }
+    }
+    return List.copyOf(files.values());
+  }
+
+  private static String line(ReplicaRun.Result result, String done) {
+    return "%s: %s with %s %s"
+        .formatted(result.host(), Counts.files(result.files()), Sizes.format(result.bytes()), done);
+  }
+
+  private static void checkFailures(List<ReplicaRun.Result> results, PrintWriter err, String done) {
+    long hosts = 0;
+    for (ReplicaRun.Result result : results) {
+      for (ReplicaRun.Failure failure : result.failures().stream().limit(MOST_CAUSES).toList()) {
+        String more =
+            failure.files() == 1 ? "" : " and " + Counts.format(failure.files() - 1) + " more";
+        err.println(
+            TerminalText.escape(
+                result.host() + ": " + failure.path() + more + ": " + failure.cause()));
+      }
+      hosts += result.failures().isEmpty() ? 0 : 1;
+    }
+    err.flush();
+    if (hosts > 0) {
+      throw new CommandException("not all files were " + done + " on " + Counts.of(hosts, "host"));
+    }
+  }
+}

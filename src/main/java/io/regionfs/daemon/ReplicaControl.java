@@ -1,0 +1,95 @@
+package io.regionfs.daemon;
+
+import io.regionfs.admin.ReplicaMessages;
+import io.regionfs.data.RemoteOptions;
+import io.regionfs.data.RemoteRegions;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.FsException;
+import io.regionfs.proto.CacheCall;
+import io.regionfs.proto.InodeList;
+import io.regionfs.proto.Prefetch;
+import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/** Passes {@code prefetch} and {@code evict} on to the hosts, all at the same time. */
+final class ReplicaControl {
+  /** How long a host may be silent. */
+  static final RemoteOptions PATIENCE =
+      new RemoteOptions(Duration.ofSeconds(5), Duration.ofSeconds(5));
+
+  private final MetadataClient metadata;
+  private final RemoteRegions hosts;
+
+  /**
+   * @param hosts made with {@link #PATIENCE}; the caller closes it
+   */
+  ReplicaControl(MetadataClient metadata, RemoteRegions hosts) {
+    this.metadata = metadata;
+    this.hosts = hosts;
+  }
+
+  ReplicaMessages.Reports prefetch(ReplicaMessages.Request request) {
+    return askAll(
+        request,
+        inodes ->
+            CacheCall.newBuilder()
+                .setPrefetch(
+                    Prefetch.newBuilder().setTicket(request.ticket()).addAllInodes(inodes)));
+  }
+
+  ReplicaMessages.Reports evict(ReplicaMessages.Request request) {
+    return askAll(
+        request,
+        inodes -> CacheCall.newBuilder().setEvict(InodeList.newBuilder().addAllInodes(inodes)));
+  }
+
+  private ReplicaMessages.Reports askAll(
+      ReplicaMessages.Request request, Function<List<Long>, CacheCall.Builder> call) {
+    Map<Long, ClusterNode> nodes = new HashMap<>();
+    metadata.nodes().forEach(node -> nodes.put((long) node.id().value(), node));
+    List<CompletableFuture<ReplicaMessages.Report>> reports =
+        request.hosts().stream()
+            .map(
+                files ->
+                    CompletableFuture.supplyAsync(
+                        () -> ask(nodes.get(files.host()), call.apply(files.inodes())),
+                        task -> DaemonThreads.start(task, "cache-control")))
+            .toList();
+    return new ReplicaMessages.Reports(reports.stream().map(CompletableFuture::join).toList());
+  }
+
+  private ReplicaMessages.Report ask(@Nullable ClusterNode node, CacheCall.Builder call) {
+    try {
+      if (node == null || !node.alive()) {
+        return refusal("it is down: see 'regionfs host list'");
+      }
+      if (!node.knowsLayouts()) {
+        return refusal("it keeps no cached replicas: upgrade RegionFS there first");
+      }
+      if (!node.isLender()) {
+        return refusal("it lends no memory, so it keeps no cached replicas");
+      }
+      return new ReplicaMessages.Report(
+          "",
+          hosts.askCache(node.id(), call).getOutcomesList().stream()
+              .map(
+                  one ->
+                      new ReplicaMessages.Outcome(
+                          one.getFinished(), one.getBytes(), one.getError()))
+              .toList());
+    } catch (FsException e) {
+      return refusal(e.detail());
+    }
+  }
+
+  private static ReplicaMessages.Report refusal(String why) {
+    return new ReplicaMessages.Report(why, List.of());
+  }
+}

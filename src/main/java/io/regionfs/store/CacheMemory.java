@@ -1,0 +1,102 @@
+package io.regionfs.store;
+
+import io.regionfs.data.Slot;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.DetachedTmpfs;
+import io.regionfs.verbs.Fabric;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Where cached replicas lie. They are regions with files and slots of their own, so nothing that
+ * looks after lent memory sees them: no recovery, checkpoint or quota.
+ *
+ * <p>They are not in the tmpfs of the regions. The kernel writes there by passthrough, and would
+ * report ENOSPC before a replica could be given up.
+ */
+final class CacheMemory implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(CacheMemory.class);
+
+  /** Few, because the kernel reads most replicas itself. */
+  private static final int MAPPINGS = 1024;
+
+  private final Path directory;
+
+  /** Null: the directory is in that of the lent memory. */
+  private final @Nullable DetachedTmpfs tmpfs;
+
+  private final SlotTable slots;
+  private final RegionContext context;
+
+  /**
+   * @param host of the regions, whose limit of exposures the replicas share
+   */
+  @SuppressWarnings("MustBeClosedChecker") // closed with this object
+  CacheMemory(LentMemoryOptions options, Fabric fabric, RegionContext host) throws IOException {
+    DetachedTmpfs own = DetachedTmpfs.mount(options.hugePages());
+    tmpfs = own;
+    directory = own != null ? own.path() : options.directory().resolve(MemoryDirectory.CACHED);
+    try {
+      if (own == null) {
+        Files.createDirectories(directory);
+      }
+      slots = SlotTable.open(directory.resolve(MemoryDirectory.SLOTS), fabric);
+    } catch (IOException e) {
+      discard();
+      throw e;
+    }
+    BackingFiles files = new BackingFiles(directory, options.hugePages());
+    context =
+        new RegionContext(
+            files,
+            new Budget(Long.MAX_VALUE),
+            new MappedChunks(files, MAPPINGS),
+            host.exposures(),
+            new Allowances(),
+            host.atomics(),
+            host.loopback(),
+            host.leftMappings());
+  }
+
+  boolean has(LentRegion region) {
+    return region.context().files().equals(context.files());
+  }
+
+  SlotTable slots() {
+    return slots;
+  }
+
+  /** An empty region that other hosts reach as they reach a backup, by a random number. */
+  LentRegion newRegion(InodeId inode, InstantSource clock) {
+    RegionSlot slot = slots.occupy(inode, clock.instant());
+    slot.setCopyNumber(ThreadLocalRandom.current().nextLong() | 1);
+    slot.setState(Slot.IS_COPY);
+    return new LentRegion(inode, slot, context, clock);
+  }
+
+  private void discard() {
+    if (tmpfs != null) {
+      tmpfs.close();
+      return;
+    }
+    try {
+      MemoryDirectory.deleteCached(directory);
+    } catch (IOException e) {
+      LOG.warn("Cannot delete {}: {}", directory, e.getMessage());
+    }
+  }
+
+  /** All regions have to be dropped before. */
+  @Override
+  public void close() {
+    context.pieces().close();
+    slots.close();
+    discard();
+  }
+}

@@ -1,0 +1,22 @@
+package io.regionfs.store;
+
+/**
+ * The cached replicas of a host, and counts since its node started.
+ *
+ * @param bytes that the replicas take, or will take when they are whole
+ * @param heldBytes those of them that cannot be given up now, and so count as used
+ * @param hits opens of sealed files that found a whole replica here
+ * @param misses opens that had to get bytes from elsewhere
+ * @param evictions replicas that were given up for lack of memory
+ * @param peerBytes read from the cached replicas of other hosts
+ * @param sourceBytes read from where the files are kept
+ */
+public record CacheStatus(
+    long files,
+    long bytes,
+    long heldBytes,
+    long hits,
+    long misses,
+    long evictions,
+    long peerBytes,
+    long sourceBytes) {}
