@@ -18,9 +18,11 @@ import picocli.CommandLine.Spec;
     name = "balance",
     sortOptions = false,
     description = {
-      "Move files until the memory of all hosts is about equally full.",
-      "%nPrograms can use the files meanwhile. If the command is interrupted, run it again.%n"
-    })
+      "Move files until all hosts are about equally full.",
+      "%nPrograms can use the files during the move. If the command is interrupted, run"
+          + " it again.%n"
+    },
+    footer = {"%nExample:", "  regionfs balance /mnt/regions"})
 final class BalanceCommand implements Callable<Integer> {
 
   @Spec private @Nullable CommandSpec spec;
@@ -30,7 +32,7 @@ final class BalanceCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "Where RegionFS is mounted. Default: the only mount.")
+      description = "A mount, or a path in it. Default: the only mount.")
   private @Nullable Path directory;
 
   @Override

@@ -27,10 +27,10 @@ import picocli.CommandLine.Spec;
     name = "bench",
     sortOptions = false,
     description = {
-      "Measure how fast a directory is, of any filesystem.",
-      "%nThis writes and reads a large file, then reads and writes 4 KiB at random places, then makes,"
-          + " reads, looks up and removes small files. It takes up to a minute, and removes what it"
-          + " made. Everything goes through the kernel, whose caches count.%n"
+      "Measure the speed of a directory, on any filesystem.",
+      "%nMeasures sequential I/O on a large file, random I/O of 4 KiB, and creating,"
+          + " reading, looking up and removing small files. It takes up to a minute, and"
+          + " removes its files. The results include the effect of kernel caches.%n"
     },
     footer = {
       "%nExample, to compare two filesystems:",
@@ -45,8 +45,7 @@ final class BenchCommand implements Callable<Integer> {
   @Option(
       names = "--threads",
       paramLabel = "N",
-      description =
-          "How many threads work at once, each on its own files. Default: ${DEFAULT-VALUE}.",
+      description = "The number of threads; each has its own files. Default: ${DEFAULT-VALUE}.",
       defaultValue = "1")
   private int threads = 1;
 
@@ -62,14 +61,14 @@ final class BenchCommand implements Callable<Integer> {
   @Option(
       names = "--seconds",
       paramLabel = "N",
-      description = "The longest time of each of the eight steps. Default: ${DEFAULT-VALUE}.",
+      description = "The time limit for each of the eight steps. Default: ${DEFAULT-VALUE}.",
       defaultValue = "7")
   private int seconds = 7;
 
   @Option(names = "--json", description = "Print one JSON object.")
   private boolean json;
 
-  @Parameters(paramLabel = "DIR", description = "A directory in which files can be made.")
+  @Parameters(paramLabel = "DIR", description = "A writable directory.")
   private Path directory = Path.of("");
 
   @Override

@@ -24,10 +24,12 @@ import picocli.CommandLine.Spec;
     name = "check",
     sortOptions = false,
     description = {
-      "Compare the copies of files with their bytes at home.",
-      "%nPrograms can use the files meanwhile. A copy that differs is made anew. The attribute"
-          + " user.regionfs.replicas says how many copies a file should have.%n"
-    })
+      "Verify that the copies of files are complete and equal.",
+      "%nPrograms can use the files during the check. A copy that differs from the home"
+          + " is rebuilt. The exit code is 1 if a copy was missing or different. The attribute"
+          + " user.regionfs.replicas sets how many hosts have a file.%n"
+    },
+    footer = {"%nExample:", "  regionfs check /mnt/regions/checkpoints"})
 final class CheckCommand implements Callable<Integer> {
 
   @Spec private @Nullable CommandSpec spec;
@@ -37,7 +39,7 @@ final class CheckCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "PATH",
       arity = "0..*",
-      description = "Files, and directories with everything below them. Default: the only mount.")
+      description = "Files or directory trees. Default: the only mount.")
   private List<Path> paths = List.of();
 
   private long files;
@@ -110,8 +112,8 @@ final class CheckCommand implements Callable<Integer> {
               path
                   + ": "
                   + (different > 0
-                      ? different + " different, made anew"
-                      : missing + " missing, or still being made"));
+                      ? different + " different, being rebuilt"
+                      : missing + " missing, or still being copied"));
     }
   }
 }

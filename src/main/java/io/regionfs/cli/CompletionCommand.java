@@ -14,7 +14,7 @@ import picocli.CommandLine.Spec;
     name = "completion",
     description = "Print a completion script for bash, zsh or fish.",
     footer = {
-      "%nThe Debian package installs them. Else use them:",
+      "%nThe Debian package installs all three. Without it, run:",
       "  source <(regionfs completion)            in bash",
       "  source <(regionfs completion zsh)        in zsh, after compinit",
       "  regionfs completion fish | source        in fish"

@@ -29,10 +29,15 @@ import picocli.CommandLine.Spec;
     name = "doctor",
     sortOptions = false,
     description = {
-      "Check what RegionFS needs from this machine.",
-      "%nSays what to do about what is missing. With --fabric, --rdma-device or --listen it also"
-          + " checks whether a mount with these options would find its device. Exit code 1 if"
-          + " nothing can be mounted, or not with these options.%n"
+      "Check that this host can run RegionFS.",
+      "%nEach failed check comes with a cure. With --fabric, --rdma-device or --listen,"
+          + " it also checks that a mount with these options would find its device. The exit"
+          + " code is 1 if a mount would fail.%n"
+    },
+    footer = {
+      "%nExamples:",
+      "  regionfs doctor",
+      "  regionfs doctor --fabric verbs --listen 10.0.0.1"
     })
 final class DoctorCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;

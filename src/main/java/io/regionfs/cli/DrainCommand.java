@@ -20,26 +20,28 @@ import picocli.CommandLine.Spec;
     name = "drain",
     sortOptions = false,
     description = {
-      "Move all files and copies away from the memory of a host, so that it can be unmounted.",
-      "%nPrograms can use the files meanwhile. New files go to other hosts until this host mounts"
-          + " again, or until --undo. If the command is interrupted, run it again.%n"
-    })
+      "Move all files and copies off a host.",
+      "%nUse it before you unmount the host. Programs can use the files during the move."
+          + " The host takes no new files until it mounts again, or until --undo. If the"
+          + " command is interrupted, run it again.%n"
+    },
+    footer = {"%nExamples:", "  regionfs drain beta", "  regionfs drain --undo beta"})
 final class DrainCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
   @Mixin private final JsonOption json = new JsonOption();
 
-  @Option(names = "--undo", description = "Let the host take files again. Moves none back.")
+  @Option(names = "--undo", description = "Let the host take new files again. No files move back.")
   private boolean undo;
 
-  @Parameters(index = "0", paramLabel = "HOST", description = "Its name, as in 'host list'.")
+  @Parameters(index = "0", paramLabel = "HOST", description = "The host's name, as in 'host list'.")
   private String host = "";
 
   @Parameters(
       index = "1",
       arity = "0..1",
       paramLabel = "DIR",
-      description = "Where RegionFS is mounted. Default: the only mount.")
+      description = "A mount, or a path in it. Default: the only mount.")
   private @Nullable Path directory;
 
   @Override

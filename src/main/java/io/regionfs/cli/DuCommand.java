@@ -39,9 +39,12 @@ import picocli.CommandLine.Spec;
     name = "du",
     sortOptions = false,
     description = {
-      "Show how much memory the files below a directory use, by user, host or directory.",
-      "%nFiles with several names count once. What is being written counts when it is closed.%n"
-    })
+      "Show memory use by directory, user or host.",
+      "%nThe number of files includes directories and symlinks, and hard links count"
+          + " once. Copies are not included. A file that is being written counts when it is"
+          + " closed. The exit code is 1 if you may not read a directory.%n"
+    },
+    footer = {"%nExamples:", "  regionfs du /mnt/regions/projects", "  regionfs du --by user"})
 final class DuCommand implements Callable<Integer> {
   /** What the files are added up by. */
   private enum Subject {
@@ -53,9 +56,7 @@ final class DuCommand implements Callable<Integer> {
   @Option(
       names = "--by",
       paramLabel = "user|host|directory",
-      description =
-          "The owner, the host whose memory has the bytes, or the directory directly below DIR."
-              + " Default: directory.")
+      description = "Group by owner, by home host, or by subdirectory of DIR. Default: directory.")
   private Subject by = Subject.DIRECTORY;
 
   @Spec private @Nullable CommandSpec spec;
@@ -65,7 +66,7 @@ final class DuCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "What to add up. Default: the only mount.")
+      description = "The directory to add up. Default: the only mount.")
   private @Nullable Path directory;
 
   /**

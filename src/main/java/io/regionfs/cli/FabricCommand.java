@@ -42,7 +42,7 @@ import picocli.CommandLine.Spec;
     name = "fabric",
     sortOptions = false,
     description = {
-      "Measure the fabric between two hosts.",
+      "Measure the network between two hosts.",
       "%nTimes one-sided reads and writes without a filesystem. Start 'serve' on one host and give"
           + " the line it prints to 'measure' on the other.%n"
     })
@@ -56,7 +56,7 @@ final class FabricCommand implements Runnable {
   @Override
   public void run() {
     if (spec != null) {
-      throw new ParameterException(spec.commandLine(), "serve or measure?");
+      throw new ParameterException(spec.commandLine(), "a command is missing: serve or measure");
     }
   }
 
@@ -66,7 +66,7 @@ final class FabricCommand implements Runnable {
               names = "--listen",
               paramLabel = "IP[:PORT]",
               required = true,
-              description = "Where peers connect to.")
+              description = "The address to listen at.")
           String listen,
       @Mixin FabricOptions options)
       throws IOException, InterruptedException {
@@ -102,19 +102,19 @@ final class FabricCommand implements Runnable {
               names = "--size",
               paramLabel = "SIZE",
               defaultValue = "4K",
-              description = "Bytes (default 4K).")
+              description = "Bytes in each operation (default 4K).")
           String size,
       @Option(
               names = "--count",
               paramLabel = "N",
               defaultValue = "20000",
-              description = "How many (default 20000).")
+              description = "The number of operations (default 20000).")
           int count,
       @Option(
               names = "--outstanding",
               paramLabel = "N",
               defaultValue = "1",
-              description = "How many at a time, each by a thread (default 1).")
+              description = "Operations in flight, one for each thread (default 1).")
           int outstanding,
       @Option(
               names = "--paced",

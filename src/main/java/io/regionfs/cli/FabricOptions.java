@@ -31,9 +31,8 @@ final class FabricOptions {
       names = "--fabric",
       paramLabel = "auto|soft|verbs",
       description =
-          "What moves bytes and calls: the RDMA device that serves this host's address (verbs), or"
-              + " software over TCP (soft), or the first where there is one (auto). Default:"
-              + " ${DEFAULT-VALUE}.",
+          "verbs: the RDMA device that has this host's address. soft: TCP. auto: verbs if"
+              + " there is such a device, else soft. Default: ${DEFAULT-VALUE}.",
       defaultValue = "auto")
   private FabricRequest.Wish wish = FabricRequest.Wish.AUTO;
 
@@ -41,8 +40,8 @@ final class FabricOptions {
       names = "--rdma-device",
       paramLabel = "NAME[:PORT]",
       description =
-          "The RDMA device to use, and no other: as --fabric verbs. Default: the one that serves"
-              + " the address.")
+          "Use this RDMA device; implies --fabric verbs. Default: the device that has the"
+              + " address.")
   private @Nullable String device;
 
   @Mixin private final SecretOption secret = new SecretOption();

@@ -34,10 +34,10 @@ import picocli.CommandLine.Spec;
     name = "find",
     sortOptions = false,
     description = {
-      "Find files whose bytes cannot be read.",
-      "%nThe bytes of a file are in the memory of one host. They are lost when that host loses its"
-          + " memory. While its mount has ended, they are away: they can be read again when it is back"
-          + " with its memory. A file is not listed while another host has a copy of it.%n"
+      "Find files that are lost, or on a host that is down.",
+      "%nA file is away while its host is down, and can be read again when the host"
+          + " returns with its memory. It is lost if the host has lost that memory, as after a"
+          + " reboot. A file with a copy on a live host is not listed.%n"
     },
     footer = {
       "%nExample, to remove them:",
@@ -49,20 +49,21 @@ final class FindCommand implements Callable<Integer> {
 
   @Mixin private final JsonOption json = new JsonOption();
 
-  @Option(names = "--lost", description = "Files that their host does not have any more.")
+  @Option(names = "--lost", description = "List files whose bytes are lost.")
   private boolean lost;
 
-  @Option(names = "--away", description = "Files of hosts that do not answer.")
+  @Option(names = "--away", description = "List files on hosts that do not answer.")
   private boolean away;
 
   @Option(
       names = "--empty-part",
-      description = "Files that are whole, but cannot grow: a part without bytes is lost or away.")
+      description =
+          "List files that can be read but cannot grow, because an empty part is lost or away.")
   private boolean emptyPart;
 
   @Option(
       names = {"-0", "--null"},
-      description = "End each path with a NUL byte instead of a line end.")
+      description = "End each path with NUL instead of a newline.")
   private boolean nul;
 
   @Parameters(
@@ -92,7 +93,7 @@ final class FindCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException {
     if (!lost && !away && !emptyPart && spec != null) {
-      throw new ParameterException(spec.commandLine(), "say what to find: --lost or --away");
+      throw new ParameterException(spec.commandLine(), "give --lost, --away or --empty-part");
     }
     if (nul && json.wanted() && spec != null) {
       throw new ParameterException(spec.commandLine(), "give -0 or --json, not both");

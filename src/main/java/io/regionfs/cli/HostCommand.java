@@ -17,7 +17,7 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "host",
     sortOptions = false,
-    description = "List the hosts of a cluster, and forget those that are gone.",
+    description = "List the hosts, or forget one that is gone.",
     commandListHeading = "%nCommands:%n")
 final class HostCommand implements Runnable {
   @Spec private @Nullable CommandSpec spec;
@@ -32,7 +32,7 @@ final class HostCommand implements Runnable {
   @Command(
       name = "list",
       sortOptions = false,
-      description = "Show each host with the memory that it lends, also those that are away.")
+      description = "List all hosts and their memory, including hosts that are down.")
   int list(@Mixin MountQuestion question) {
     var unused =
         question.ask(
@@ -47,10 +47,10 @@ final class HostCommand implements Runnable {
       name = "forget",
       sortOptions = false,
       description = {
-        "Remove a host that will not come back from the lists.",
-        "%nA host that is the home of files stays until they are removed, and one with copies until"
-            + " others replace them. A forgotten host can join again. Hosts without files are"
-            + " forgotten by themselves after a day.%n"
+        "Remove a host that will not come back.",
+        "%nFirst remove the files whose home it is, and wait until other hosts have"
+            + " replaced its copies. A forgotten host can join again. A host without files is"
+            + " forgotten automatically after a day.%n"
       })
   int forget(
       @Parameters(paramLabel = "NAME", description = "The host's name, as in 'host list'.")
@@ -58,7 +58,7 @@ final class HostCommand implements Runnable {
       @Parameters(
               paramLabel = "DIR",
               arity = "0..1",
-              description = "Where RegionFS is mounted. Default: the only mount.")
+              description = "A mount, or a path in it. Default: the only mount.")
           @Nullable Path directory) {
     RunningMounts.Entry node = StatusCommand.chosen(directory);
     String name = HostNames.of(typed, node);

@@ -28,9 +28,10 @@ import picocli.CommandLine.Spec;
     name = "load",
     sortOptions = false,
     description = {
-      "Load a tar archive, of 'save' or of GNU tar, into a directory.",
-      "%nOwners are set by their numbers, and only by root. Files that cannot be made, or whose"
-          + " names lead out of the directory, are named at the end, and the exit code is 1.%n"
+      "Load a tar archive into a directory.",
+      "%nReads archives of 'save' and of GNU tar. Only root restores owners, by number."
+          + " Files that cannot be created, or whose names lead out of DIR, are listed at the"
+          + " end, and the exit code is then 1.%n"
     },
     footer = {
       "%nExamples:",
@@ -43,7 +44,7 @@ final class LoadCommand implements Callable<Integer> {
 
   @Spec private @Nullable CommandSpec spec;
 
-  @Option(names = "--overwrite", description = "Replace files that are there already.")
+  @Option(names = "--overwrite", description = "Replace existing files.")
   private boolean overwrite;
 
   @Option(names = "--json", description = "Print one JSON object.")
@@ -52,7 +53,7 @@ final class LoadCommand implements Callable<Integer> {
   @Parameters(index = "0", paramLabel = "ARCHIVE", description = "The archive. '-': read stdin.")
   private Path archive = Path.of("");
 
-  @Parameters(index = "1", paramLabel = "DIR", description = "Where its files go.")
+  @Parameters(index = "1", paramLabel = "DIR", description = "The directory to load into.")
   private Path directory = Path.of("");
 
   @Override

@@ -37,16 +37,16 @@ import picocli.CommandLine.UnmatchedArgumentException;
     commandListHeading = "",
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
-      "0:done",
-      "1:it could not be done; the last line on stderr says why and what to do",
-      "2:the command line was wrong"
+      "0:success",
+      "1:failure; the last line on stderr has the cause and the cure",
+      "2:wrong command line"
     },
     footer = {
       "%nExamples:",
-      "  regionfs mount /mnt/region                      alone, or as the first host",
-      "  regionfs mount /mnt/region --meta 10.0.0.1:7470 join the cluster of that host",
-      "  regionfs status /mnt/region",
-      "  regionfs umount /mnt/region"
+      "  regionfs mount /mnt/regions                  the first host",
+      "  regionfs mount /mnt/regions --meta 10.0.0.1  another host",
+      "  regionfs status /mnt/regions",
+      "  regionfs umount /mnt/regions"
     })
 public final class Main implements Runnable {
   static final int DONE = 0;

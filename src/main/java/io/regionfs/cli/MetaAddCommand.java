@@ -22,18 +22,19 @@ import picocli.CommandLine.Parameters;
     name = "add",
     sortOptions = false,
     description = {
-      "Take a replica into a metadata service.",
-      "%nStart it first: regionfs meta --id ID --listen IP:PORT --join --peers … with itself and"
-          + " the members. It catches up from the leader, then votes. Clients are not"
-          + " disturbed.%n"
-    })
+      "Add a replica to the metadata service.",
+      "%nFirst start the new replica with --join, and with --peers that lists it and all"
+          + " members. It catches up with the leader and then becomes a voter. The service"
+          + " stays available.%n"
+    },
+    footer = {"%nExample:", "  regionfs meta add 4=10.0.0.4:7470 /mnt/regions"})
 final class MetaAddCommand implements Callable<Integer> {
   @Mixin private final ReplicaAccess access = new ReplicaAccess();
 
   @Parameters(
       index = "0",
       paramLabel = "ID=IP:PORT",
-      description = "The new replica's number, not used before, and where it answers calls.")
+      description = "The new replica's id and address. The id must never have been used.")
   private String replica = "";
 
   @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)

@@ -32,22 +32,24 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     synopsisSubcommandLabel = "[COMMAND]",
     description = {
-      "Start a metadata service, or one replica of it, that nodes join with --meta.",
-      "%nIt keeps names, attributes and placement, and knows which nodes live; no file's bytes pass"
-          + " through it. Every change is on the disks of a majority before it is answered: of 3"
-          + " replicas one may fail, of 5 two. Replicas are started in any order; the command"
-          + " returns when its own listens. All must be there once, when the cluster is founded.%n"
+      "Start or manage replicas of the metadata service.",
+      "%nWithout a command, starts one replica and returns when it listens. The service"
+          + " stores names, attributes and placement, and tracks which hosts are up. File"
+          + " contents do not pass through it. It commits each change to the disks of a"
+          + " majority, so 3 replicas tolerate one failure and 5 tolerate two. Replicas can"
+          + " start in any order, but a new cluster needs all of them once. Hosts join with"
+          + " 'mount --meta'.%n"
     },
     footer = {
-      "%nIt logs to regionfs.log in the state directory, and ends by SIGTERM: the process id is"
-          + " printed, and is in the file 'lock' there.",
+      "%nThe log is regionfs.log in the state directory. To stop a replica, send SIGTERM"
+          + " to the process whose id is in the file 'lock' there.",
       "%nExamples:",
       "  One replica:",
       "  regionfs meta --listen 10.0.0.1:7470 --state-dir /var/lib/regionfs-meta",
       "  The second of three:",
       "  regionfs meta --id 2 --peers 1=10.0.0.1:7470,2=10.0.0.2:7470,3=10.0.0.3:7470 \\",
       "    --listen 10.0.0.2:7470 --state-dir /var/lib/regionfs-meta",
-      "  Whether they are well:",
+      "  Check the replicas:",
       "  regionfs meta status --meta 10.0.0.1:7470"
     },
     commandListHeading = "%nCommands:%n",
@@ -65,14 +67,15 @@ final class MetaCommand implements Callable<Integer> {
       names = "--listen",
       paramLabel = "HOST[:PORT]",
       description =
-          "Where nodes and replicas reach it (required); port 7470 by default. Replicas exchange"
-              + " their log at the next port.")
+          "The address at which hosts and replicas reach this replica (required). The Raft"
+              + " log uses the next port. Default port: 7470.")
   private @Nullable String listen;
 
   @Option(
       names = "--state-dir",
       paramLabel = "DIR",
-      description = "Its log, snapshots and lock (required); one replica each.")
+      description =
+          "Holds the Raft log, snapshots and lock (required). Each replica needs its own.")
   private @Nullable Path stateDirectory;
 
   @Option(
@@ -85,20 +88,19 @@ final class MetaCommand implements Callable<Integer> {
       names = "--peers",
       paramLabel = "ID=HOST[:PORT]",
       split = ",",
-      description = "All replicas, this one too; the same list for each: 1, 3 or 5.")
+      description = "All 1, 3 or 5 replicas, including this one. Give each the same list.")
   private List<String> peers = new ArrayList<>();
 
   @Option(
       names = "--join",
-      description =
-          "Wait to be taken in by the cluster of the other --peers: see regionfs meta add.")
+      description = "Join the existing cluster of the other --peers: see 'regionfs meta add'.")
   private boolean joins;
 
   @Option(
       names = "--election-timeout",
       paramLabel = "MS",
       description =
-          "Milliseconds of a leader's silence after which another is elected. Default:"
+          "Elect a new leader after this many milliseconds without a heartbeat. Default:"
               + " ${DEFAULT-VALUE}.",
       defaultValue = "1000")
   private long electionMillis;
@@ -107,21 +109,22 @@ final class MetaCommand implements Callable<Integer> {
       names = "--release-after",
       paramLabel = "SECONDS",
       description =
-          "How long the directories that a lost host was changing wait for it, before others can use them again. Default: ${DEFAULT-VALUE}.")
+          "Release a lost host's delegated directories to other hosts after this time."
+              + " Default: ${DEFAULT-VALUE}.")
   private String releaseAfter = Long.toString(MetadataOptions.DEFAULT_RELEASE_AFTER.toSeconds());
 
   @Option(
       names = "--lease-reads",
       description =
-          "Answer questions without asking the other replicas, relying on this host's clock to run"
-              + " evenly: faster, but wrong on machines that are suspended or migrated.")
+          "Serve reads under a leader lease, without asking the other replicas. This is"
+              + " faster, but unsafe on machines that are suspended or migrated.")
   private boolean leaseReads;
 
   @Option(
       names = "--no-fsync",
       description =
-          "Do not wait for the disk: if power fails, what was acknowledged may be lost or votes be"
-              + " given twice. For tests.")
+          "Do not fsync the Raft log. A power failure can then lose committed changes, or let"
+              + " a replica vote twice. For tests only.")
   private boolean withoutFsync;
 
   @Option(
@@ -136,15 +139,17 @@ final class MetaCommand implements Callable<Integer> {
   @Option(
       names = "--metrics-listen",
       paramLabel = "IP:PORT",
-      description = "Answer Prometheus there, at /metrics. Default: nowhere.")
+      description =
+          "Serve Prometheus metrics at /metrics; 0.0.0.0:9100 listens on all addresses."
+              + " Default: no metrics.")
   private @Nullable String metrics;
 
   @Option(
       names = "--http",
       paramLabel = "IP:PORT",
       description =
-          "Serve a page there that shows the cluster: hosts, memory, requests of the last hour,"
-              + " busy files and trouble. Whoever reaches the port can read it. Default: nowhere.")
+          "Serve a web page about the cluster at this address. Anyone who reaches the port"
+              + " can read it. Default: no page.")
   private @Nullable String page;
 
   @Option(
@@ -210,7 +215,7 @@ final class MetaCommand implements Callable<Integer> {
         throw new IllegalArgumentException("--listen and --state-dir are required");
       }
       if ((id == null) != peers.isEmpty()) {
-        throw new IllegalArgumentException("--id and --peers belong together: give both or none");
+        throw new IllegalArgumentException("--id and --peers go together: give both or neither");
       }
       InetSocketAddress address = ReplicaAddresses.withRoomAbove(ofService(listen));
       Path state = stateDirectory.toAbsolutePath().normalize();

@@ -18,19 +18,16 @@ import picocli.CommandLine.Parameters;
     name = "release",
     sortOptions = false,
     description = {
-      "Give up what a lost host had not reported, so that others can use its directories.",
-      "%nA host works by itself in directories that it made, and reports its changes within a second."
-          + " If it ends in between, these directories answer EIO until it is back, or for five minutes"
-          + " (regionfs meta --release-after). This command ends the wait: the host's last changes"
-          + " of names are lost then.%n"
+      "Release a lost host's directories to the other hosts.",
+      "%nA host changes its delegated directories locally, and commits the changes within"
+          + " a second. If the host is lost, these directories fail with EIO until it returns,"
+          + " or for five minutes (meta --release-after). This command releases them now. The"
+          + " host's uncommitted changes are lost.%n"
     })
 final class MetaReleaseCommand implements Callable<Integer> {
   @Mixin private final ReplicaAccess access = new ReplicaAccess();
 
-  @Parameters(
-      index = "0",
-      paramLabel = "NODE",
-      description = "The name of the host's node, as in 'status'.")
+  @Parameters(index = "0", paramLabel = "HOST", description = "The host's name, as in 'host list'.")
   private String name = "";
 
   @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
@@ -46,10 +43,10 @@ final class MetaReleaseCommand implements Callable<Integer> {
     name = UserInput.hostName(name, all.stream().map(ClusterNode::name).toList());
     List<ClusterNode> nodes = all.stream().filter(node -> node.name().equals(name)).toList();
     if (nodes.isEmpty()) {
-      throw new CommandException("no node has the name " + name + ": see 'regionfs status'");
+      throw new CommandException("no host has the name " + name + ": see 'regionfs host list'");
     }
     if (nodes.stream().anyMatch(ClusterNode::alive)) {
-      throw new CommandException("node " + name + " is at work, and returns directories by itself");
+      throw new CommandException("host " + name + " is up, so its directories need no release");
     }
     nodes.forEach(node -> metadata.release(node.id()));
     access.out().println("the directories of " + name + " are free");

@@ -21,13 +21,13 @@ import picocli.CommandLine.Parameters;
     sortOptions = false,
     description = {
       "Remove a replica from a metadata service.",
-      "%nOne that runs can be ended afterwards; one that is lost need not run. Its number is not"
-          + " used again. If it leads, another takes over first.%n"
+      "%nThe replica need not be running. If it runs, stop it afterwards. If it is the"
+          + " leader, another replica takes over first. Its id cannot be used again.%n"
     })
 final class MetaRemoveCommand implements Callable<Integer> {
   @Mixin private final ReplicaAccess access = new ReplicaAccess();
 
-  @Parameters(index = "0", paramLabel = "ID", description = "The replica's number.")
+  @Parameters(index = "0", paramLabel = "ID", description = "The replica's id.")
   private String replica = "";
 
   @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
@@ -64,7 +64,7 @@ final class MetaRemoveCommand implements Callable<Integer> {
       throw new CommandException(
           "replica "
               + id
-              + " is no member; the members are "
+              + " is not a member; the members are "
               + ids.stream().map(String::valueOf).collect(Collectors.joining(", ")));
     }
     if (ids.size() == 1) {

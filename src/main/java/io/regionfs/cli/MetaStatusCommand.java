@@ -32,17 +32,17 @@ import picocli.CommandLine.Parameters;
     sortOptions = false,
     description = {
       "Show the replicas of a metadata service.",
-      "%nEach is asked by itself. 'applied', 'log' and 'snapshot' count entries of the log: how far"
-          + " its state is, how far its log is, and up to where a snapshot replaces the log. Exit"
-          + " code 1 if no replica answers, or if --verify finds a difference or cannot compare"
-          + " all.%n"
+      "%n'applied', 'log' and 'snapshot' are indexes in the Raft log: the last entry that"
+          + " a replica has applied, has stored, and has in its snapshot. The exit code is 1 if"
+          + " no replica answers, or if --verify finds a difference or cannot compare all"
+          + " replicas.%n"
     })
 final class MetaStatusCommand implements Callable<Integer> {
   @Mixin private final ReplicaAccess access = new ReplicaAccess();
 
   @Option(
       names = "--verify",
-      description = "Compare checksums of the replicas' whole states after the same entry.")
+      description = "Compare checksums of the replicas' states at the same log index.")
   private boolean verify;
 
   @Option(names = "--json", description = "Print one JSON object.")

@@ -20,8 +20,8 @@ import picocli.CommandLine.Parameters;
     name = "transfer",
     sortOptions = false,
     description = {
-      "Hand the leadership of a metadata service to another replica.",
-      "%nFor clients it is a pause of a fraction of a second.%n"
+      "Make another replica the leader.",
+      "%nThe service pauses for a fraction of a second.%n"
     })
 final class MetaTransferCommand implements Callable<Integer> {
   @Mixin private final ReplicaAccess access = new ReplicaAccess();
@@ -74,7 +74,7 @@ final class MetaTransferCommand implements Callable<Integer> {
 
   private static void check(List<ReplicaCalls.Answer> answers, int id) {
     if (ReplicaCalls.voters(answers).stream().noneMatch(voter -> voter.getId() == id)) {
-      throw new CommandException("replica " + id + " is no member: see 'regionfs meta status'");
+      throw new CommandException("replica " + id + " is not a member: see 'regionfs meta status'");
     }
     Optional<ReplicaCalls.Answer> heir = ReplicaCalls.byId(answers, id);
     if (heir.isEmpty() || heir.get().reply() == null) {

@@ -34,25 +34,43 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Mount RegionFS on a directory.",
-      "%nStarts this host's node and returns when the mount is usable. The node lends this host's"
-          + " memory and reaches other hosts'. Without --meta it is alone, or the first: it keeps"
-          + " the cluster's metadata itself, on disk, and others join with --meta and its address;"
-          + " its files are there again with the next mount. A mount"
-          + " whose node was killed is replaced.%n"
+      "%nStarts a process that lends this host's memory to the cluster, and returns when"
+          + " the mount is usable. Without --meta, that process also runs the metadata service,"
+          + " and other hosts join with --meta and this host's address. Files survive an"
+          + " unmount. A stale mount, whose process was killed, is replaced.%n"
     },
     footer = {
-      "%n@FILE stands for the arguments in that file. It logs to regionfs.log in the state directory.",
+      "%nMount options for -o:",
+      "  allow_other          let other users in; the default for root's mounts",
+      "  ro, noexec, noatime  as for other filesystems",
+      "  suid, dev            allow set-user-id programs, device files; root only",
+      "  nonempty             mount on a directory that is not empty",
+      "  timeout=SECONDS      stop waiting for an absent host; default: never",
+      "  soft                 the same as timeout=30",
+      "  replicas=1|2|3       keep new files on this many hosts, unless their",
+      "                       directory has its own setting",
+      "  dirsync, sync        commit changes of names before they return;",
+      "                       default: within a second",
+      "  coherent=MODE        when mappings show changes: at an open or a lock",
+      "                       (open), also soon after a change (notify), or only",
+      "                       at 'regionfs refresh' (none)",
+      "  nocache              no page cache for other hosts' files",
+      "  [no]passthrough      whether the kernel accesses local files directly",
+      "  transport=NAME       how FUSE requests arrive: auto, threads, spin, uring",
+      "  read_only_host       the same as --read-only-host",
+      "%n@FILE reads more arguments from a file. The log is regionfs.log in the state"
+          + " directory.",
       "%nExamples:",
-      "  regionfs mount /mnt/region --listen 10.0.0.1           the first host",
-      "  regionfs mount /mnt/region --meta 10.0.0.1:7470        the others",
-      "  regionfs mount ~/region --memory 4G -o timeout=30"
+      "  regionfs mount /mnt/regions --listen 10.0.0.1     the first host",
+      "  regionfs mount /mnt/regions --meta 10.0.0.1:7470  the others",
+      "  regionfs mount ~/regions --memory 25%% -o timeout=30"
     })
 final class MountCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
   @Parameters(
       paramLabel = "DIR",
-      description = "An empty directory to mount on; made if it is missing.")
+      description = "The mount point: an empty directory. It is created if necessary.")
   private Path directory = Path.of("");
 
   @Option(
@@ -65,17 +83,18 @@ final class MountCommand implements Callable<Integer> {
       paramLabel = "HOST[:PORT]",
       split = ",",
       description =
-          "The cluster to join: a metadata service, or the node that keeps the metadata (repeat, or"
-              + " separate by commas). Default port: 7470.")
+          "The cluster to join: its metadata replicas, or its first host. Repeat the option,"
+              + " or separate addresses by commas. Default port: 7470.")
   private List<String> metadata = new ArrayList<>();
 
   @Option(
       names = "--listen",
       paramLabel = "HOST[:PORT]",
       description =
-          "Where other hosts reach this node; the next port serves its memory. Default: the RDMA"
-              + " device's address with --fabric verbs, else the address towards the metadata"
-              + " service or 127.0.0.1; port 7470 or a free one.")
+          "The address at which other hosts reach this one. The port is for calls, the next"
+              + " port for data. Default: the RDMA device's address with --fabric verbs, else the"
+              + " address that routes to the metadata service, else 127.0.0.1; port 7470, or a free"
+              + " one.")
   private @Nullable String listen;
 
   @Option(
@@ -90,7 +109,7 @@ final class MountCommand implements Callable<Integer> {
       names = "--memory-dir",
       paramLabel = "DIR",
       description =
-          "A tmpfs or hugetlbfs below which the node makes a directory for what it lends. Default:"
+          "A directory on a tmpfs or hugetlbfs that holds the lent memory. Default:"
               + " ${DEFAULT-VALUE}.",
       defaultValue = "/dev/shm")
   private Path memoryDirectory = Path.of("/dev/shm");
@@ -99,23 +118,23 @@ final class MountCommand implements Callable<Integer> {
       names = "--state-dir",
       paramLabel = "DIR",
       description =
-          "Log, lock and identity of the node, one node each. Default: /var/lib/regionfs/NAME for"
-              + " root, else ~/.local/state/regionfs/NAME, with NAME from the mount point.")
+          "Holds the mount's identity, lock and log. Each mount needs its own. Default:"
+              + " /var/lib/regionfs/NAME for root, else ~/.local/state/regionfs/NAME; NAME is"
+              + " derived from the mount point.")
   private @Nullable Path stateDirectory;
 
   @Option(
       names = "--keep-on-disk",
       paramLabel = "DIR",
       description =
-          "When the node is stopped, write the memory it lends to this directory on a disk, and"
-              + " read it back at the next start if this host was restarted. Default: a restart of"
-              + " the host empties the files.")
+          "Write this host's files to this directory at unmount, and restore them after a"
+              + " reboot. Default: a reboot loses their contents.")
   private @Nullable Path keepOnDisk;
 
   @Option(
       names = "--name",
       paramLabel = "NAME",
-      description = "The node's name in the cluster. Default: the host's name.")
+      description = "This host's name in the cluster. Default: the hostname.")
   private @Nullable String name;
 
   @Mixin private final FabricOptions fabric = new FabricOptions();
@@ -124,8 +143,8 @@ final class MountCommand implements Callable<Integer> {
       names = "--pin",
       paramLabel = "on_demand|always",
       description =
-          "Whether lent memory is locked while other hosts may reach it: never where the RDMA"
-              + " device can do without (on_demand), or always. Default: ${DEFAULT-VALUE}.",
+          "When to pin memory that other hosts access. on_demand: only if the RDMA device has"
+              + " no on-demand paging. Default: ${DEFAULT-VALUE}.",
       defaultValue = "on_demand")
   private Pinning pinning = Pinning.ON_DEMAND;
 
@@ -133,48 +152,49 @@ final class MountCommand implements Callable<Integer> {
       names = "--huge-pages",
       paramLabel = "auto|always|never",
       description =
-          "What lent memory is made of: of pages, and what is dense of huge pages soon after, where"
-              + " the node may (auto); of huge pages only, refusing a memory directory without"
-              + " (always); or of pages only (never). Default: ${DEFAULT-VALUE}.",
+          "auto: collapse full 2 MiB ranges into huge pages, where possible. always: use only"
+              + " huge pages, and fail if the memory directory has none. Default: ${DEFAULT-VALUE}.",
       defaultValue = "auto")
   private HugePageUse hugePages = HugePageUse.AUTO;
 
   @Option(
       names = "--metrics-listen",
       paramLabel = "IP:PORT",
-      description = "Answer Prometheus there, at /metrics. Default: nowhere.")
+      description =
+          "Serve Prometheus metrics at /metrics; 0.0.0.0:9100 listens on all addresses."
+              + " Default: no metrics.")
   private @Nullable String metrics;
 
   @Option(
       names = "--http",
       paramLabel = "IP:PORT",
       description =
-          "Serve a page there that shows the cluster: hosts, memory, requests of the last hour,"
-              + " busy files and trouble. Whoever reaches the port can read it. Default: nowhere.")
+          "Serve a web page about the cluster at this address. Anyone who reaches the port"
+              + " can read it. Default: no page.")
   private @Nullable String page;
 
   @Option(
       names = "--lifetime",
       paramLabel = "file|owner",
       description =
-          "How long files live that are made in this mount: file, until they are unlinked"
-              + " (default); owner, until the process that made them ends, as -o lifetime=owner."
-              + " One file's attribute user.regionfs.lifetime changes it.")
+          "file: new files live until they are unlinked (default). owner: they are removed"
+              + " when the process that created them ends. The attribute user.regionfs.lifetime"
+              + " sets this for one file.")
   private @Nullable String lifetime;
 
   @Option(
       names = "--squash",
       paramLabel = "root|none",
       description =
-          "With root, this host's root has only the rights of the user nobody, as with -o"
-              + " squash=root: for hosts whose root is not to be the cluster's. Default: none.")
+          "root: this host's root has only the rights of nobody, as with root_squash in NFS."
+              + " Default: none.")
   private @Nullable String squash;
 
   @Option(
       names = "--read-only-host",
       description =
-          "This host may read everything and change nothing, and lends no memory; other hosts"
-              + " refuse its changes, too. As -o read_only_host.")
+          "This host can read all files, but changes nothing and lends no memory. The other"
+              + " hosts enforce this.")
   private boolean readOnlyHost;
 
   @Option(
@@ -182,22 +202,8 @@ final class MountCommand implements Callable<Integer> {
       paramLabel = "OPTS",
       preprocessor = LongOptionsInLists.class,
       description =
-          "Mount options, separated by commas. Each long option can be one, as memory=4G. Others"
-              + " are: allow_other (other users may use it; root's mounts allow it anyway), ro,"
-              + " timeout=SECONDS (calls that wait for a host that is away fail then; else they"
-              + " wait until it is back), soft (the same as timeout=30),"
-              + " transport=auto|threads|spin|uring (how requests get here from the kernel),"
-              + " passthrough, nopassthrough (the kernel uses the memory of this host's files"
-              + " itself, or asks for every byte), nocache (the kernel does not cache other hosts'"
-              + " files), coherent=open|notify|none (mappings are brought"
-              + " up to date by opening and by locks; also soon after each change; or only by"
-              + " 'regionfs refresh'), lifetime=file|owner, squash=root|none, read_only_host,"
-              + " noatime (reading does not move access times), replicas=1|2|3 (on how many hosts"
-              + " the bytes of new files are, unless the directory's attribute says something"
-              + " else), dirsync or sync (a change of names is on the disks of the metadata service"
-              + " when it returns, not up to a second later), suid and dev (set-user-id programs"
-              + " and device files work; only root), noexec, nonempty (mount over a directory that"
-              + " holds something).")
+          "Mount options, separated by commas: those below, and every long option, as in"
+              + " memory=4G.")
   private List<String> options = new ArrayList<>();
 
   @Option(names = BackgroundProcess.OPTION, hidden = true)

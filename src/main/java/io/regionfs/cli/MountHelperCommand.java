@@ -24,8 +24,9 @@ import picocli.CommandLine.Spec;
     customSynopsis = {"mount -t regionfs [-o OPTIONS] SOURCE DIR", "mount DIR"},
     description = {
       "Mount RegionFS by mount(8) and /etc/fstab.",
-      "%nSOURCE is the cluster to join, as for 'regionfs mount --meta': one or more addresses,"
-          + " separated by commas. With 'none' as SOURCE the host is alone, or the first.",
+      "%nSOURCE is the cluster to join, as for 'regionfs mount --meta': one or more"
+          + " addresses, separated by commas. With 'none' as SOURCE, this host starts a new"
+          + " cluster.",
       "%nOPTIONS are those of 'regionfs mount -o', and all its long options: memory=8G for --memory"
           + " 8G. Put values that have commas in double quotes. Options that only mount(8) and systemd"
           + " use have their usual meaning: user, noauto, nofail, _netdev, x-systemd.automount.%n"
@@ -58,7 +59,7 @@ final class MountHelperCommand implements Callable<Integer> {
   @Option(names = "-f", description = "Do not mount: only check the command line.")
   private boolean fake;
 
-  @Option(names = "-v", description = "Say what is mounted.")
+  @Option(names = "-v", description = "Print what is mounted.")
   private boolean verbose;
 
   @SuppressWarnings("unused") // mount(8) may give them: tolerate unknown options, write no mtab

@@ -17,7 +17,7 @@ final class MountQuestion {
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "Where RegionFS is mounted. Default: the only mount.")
+      description = "A mount, or a path in it. Default: the only mount.")
   private @Nullable Path directory;
 
   /**

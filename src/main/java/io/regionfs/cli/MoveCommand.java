@@ -22,10 +22,12 @@ import picocli.CommandLine.Spec;
     name = "move",
     sortOptions = false,
     description = {
-      "Move the bytes of files to the memory of another host. Their names stay.",
-      "%nPrograms can use the files meanwhile. A file that programs of its own host have open"
-          + " stays where it is. Of a file with several parts, only the first moves.%n"
-    })
+      "Move files to another host's memory.",
+      "%nPaths stay the same, and programs can use the files during the move. A file"
+          + " stays if a program on its home host has it open. Of a file with several parts,"
+          + " only the first part moves.%n"
+    },
+    footer = {"%nExample:", "  regionfs move --to beta /mnt/regions/run-7"})
 final class MoveCommand implements Callable<Integer> {
   private static final String EMPTIEST = "emptiest";
 
@@ -37,13 +39,10 @@ final class MoveCommand implements Callable<Integer> {
       names = "--to",
       paramLabel = "HOST",
       required = true,
-      description = "The host that gets them: its name, or 'emptiest' for those with free memory.")
+      description = "The target host, or 'emptiest' for the hosts with the most free memory.")
   private String host = "";
 
-  @Parameters(
-      paramLabel = "FILE",
-      arity = "1..*",
-      description = "Files, and directories with everything below them.")
+  @Parameters(paramLabel = "FILE", arity = "1..*", description = "Files or directory trees.")
   private List<Path> paths = List.of();
 
   @Override

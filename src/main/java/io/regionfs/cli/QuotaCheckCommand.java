@@ -15,14 +15,14 @@ import picocli.CommandLine.Option;
     name = "check",
     sortOptions = false,
     description = {
-      "Count all files and their memory again, and compare this with the use of the quotas.",
-      "%nEvery host compares the memory of its files. Changes of names wait while the metadata service"
-          + " counts: less than a second for each three million files. Exit code 1 if anything differs"
-          + " and was not repaired, or if a host does not answer.%n"
+      "Recount files and memory, and compare with the quotas.",
+      "%nChanges of names wait while the metadata service counts: less than a second for"
+          + " every three million files. The exit code is 1 if a difference is not repaired, or"
+          + " if a host does not answer.%n"
     })
 final class QuotaCheckCommand implements Callable<Integer> {
 
-  @Option(names = "--repair", description = "Correct what differs.")
+  @Option(names = "--repair", description = "Correct the counts.")
   private boolean repair;
 
   @Mixin private final MountQuestion question = new MountQuestion();
@@ -48,7 +48,7 @@ final class QuotaCheckCommand implements Callable<Integer> {
           done);
     }
     if (answer.misplaced() != 0) {
-      out.println(answer.misplaced() + " files count for a wrong directory" + done);
+      out.println(answer.misplaced() + " files are counted for the wrong directory" + done);
     }
     for (QuotaMessages.HostChecked host : answer.hosts()) {
       if (host.error() != null) {
@@ -58,7 +58,7 @@ final class QuotaCheckCommand implements Callable<Integer> {
             host.different()
                 + " files of "
                 + host.name()
-                + " use another amount of memory than counts"
+                + " use more or less memory than is counted"
                 + done);
       }
     }

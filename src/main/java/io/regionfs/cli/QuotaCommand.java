@@ -12,13 +12,13 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     synopsisSubcommandLabel = "COMMAND",
     description = {
-      "Limit what directories may contain, and what users may own.",
-      "%nWhat would exceed a limit fails with EDQUOT, on every host.%n"
+      "Limit the memory and files of directories and users.",
+      "%nAn operation that would exceed a limit fails with EDQUOT, on every host.%n"
     },
     footer = {
       "%nExamples:",
-      "  regionfs quota set /mnt/region/projects/a --bytes 10G --files 100000",
-      "  regionfs quota set /mnt/region --user alice --files 10000",
+      "  regionfs quota set /mnt/regions/projects/a --bytes 10G --files 100000",
+      "  regionfs quota set /mnt/regions --user alice --files 10000",
       "  regionfs quota list"
     },
     commandListHeading = "%nCommands:%n",

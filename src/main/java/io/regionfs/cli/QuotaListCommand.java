@@ -18,8 +18,10 @@ import picocli.CommandLine.Mixin;
     name = "list",
     sortOptions = false,
     description = {
-      "Show all quotas of a filesystem, and how much of each is used.",
-      "%nA directory's use is everything below it. A removed file counts as long as it is open.%n"
+      "List the quotas and their use.",
+      "%nA directory's use includes everything below it. A removed file counts while it"
+          + " is open. Ordinary users see their own quota, and those of the directories that"
+          + " they can see.%n"
     })
 final class QuotaListCommand implements Callable<Integer> {
 

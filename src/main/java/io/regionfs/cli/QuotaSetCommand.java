@@ -24,10 +24,10 @@ import picocli.CommandLine.Spec;
     name = "set",
     sortOptions = false,
     description = {
-      "Set the limits of a directory with everything below it, or of a user.",
-      "%nWhat is there already counts. If it is more than the limit, it stays, and nothing can be"
-          + " added. A directory's limits hold for every user, also for root. The user who runs the"
-          + " mount may set them.%n"
+      "Set the limits of a directory tree or of a user.",
+      "%nExisting files count. If they exceed the limit, they stay, but nothing can be"
+          + " added. A directory's limits apply to all users, including root. Only the user who"
+          + " mounted can set limits.%n"
     })
 final class QuotaSetCommand implements Callable<Integer> {
   private static final String NONE = "none";
@@ -37,7 +37,7 @@ final class QuotaSetCommand implements Callable<Integer> {
   @Option(
       names = "--user",
       paramLabel = "NAME|UID",
-      description = "Limit what this user owns in the whole filesystem. DIR is its mount.")
+      description = "Limit this user in the whole filesystem. DIR is then the mount point.")
   private @Nullable String user;
 
   @Option(
@@ -51,8 +51,7 @@ final class QuotaSetCommand implements Callable<Integer> {
   @Option(
       names = "--files",
       paramLabel = "N|none",
-      description =
-          "How many files there may be, together with directories, symlinks and other names.")
+      description = "The most files, including directories and symlinks.")
   private @Nullable String files;
 
   @Parameters(paramLabel = "DIR", description = "A directory in a RegionFS mount.")
@@ -61,7 +60,7 @@ final class QuotaSetCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     if (files == null && bytes == null) {
-      throw wrong("say what is limited: --bytes SIZE, --files N, or 'none' for either");
+      throw wrong("give --bytes SIZE or --files N; 'none' removes a limit");
     }
     Long maxFiles = files == null ? null : count(files);
     Long maxBytes = bytes == null ? null : size(bytes);
@@ -85,7 +84,7 @@ final class QuotaSetCommand implements Callable<Integer> {
     if (!unaware.isEmpty() && spec != null) {
       PrintWriter err = spec.commandLine().getErr();
       err.println(
-          "the limit is set, but these nodes do not keep to it, as they do not know it: "
+          "the limit is set, but these hosts do not enforce it yet: "
               + String.join(", ", unaware)
               + "; mount again there with this version");
       err.flush();

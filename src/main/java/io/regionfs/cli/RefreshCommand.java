@@ -18,10 +18,10 @@ import picocli.CommandLine.Parameters;
     name = "refresh",
     sortOptions = false,
     description = {
-      "Bring mappings of files on this host up to date.",
-      "%nWhat programs here have stored through mappings of the files is written to their homes;"
-          + " what other hosts have written since is in the mappings when this returns. A program"
-          + " does the same with getxattr of user.regionfs.refresh, or by taking a lock.%n"
+      "Synchronize this host's mappings of files.",
+      "%nWrites back the dirty pages of local mappings, and brings in what other hosts"
+          + " have written. A program gets the same effect by taking a lock, or by reading the"
+          + " attribute user.regionfs.refresh.%n"
     })
 final class RefreshCommand implements Callable<Integer> {
   /**

@@ -22,10 +22,11 @@ import picocli.CommandLine.Spec;
     name = "region",
     sortOptions = false,
     description = {
-      "Show where a file's bytes are.",
-      "%nThe hosts of its parts and copies, its size, memory and generation, and what of it is"
-          + " exposed to other hosts and pinned for that.%n"
-    })
+      "Show which hosts have a file's bytes.",
+      "%nShows the file's home, parts, copies and health, its size, and how much of its"
+          + " memory is registered for remote access.%n"
+    },
+    footer = {"%nExample:", "  regionfs region /mnt/regions/model.bin"})
 final class RegionCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
@@ -142,8 +143,8 @@ final class RegionCommand implements Callable<Integer> {
           out,
           "at home",
           region.passedThrough()
-              ? "used by the kernel itself (passthrough)"
-              : "served by the node");
+              ? "served by the kernel (passthrough)"
+              : "served by the mount's process");
     }
     StatusText.line(
         out,
@@ -166,7 +167,7 @@ final class RegionCommand implements Callable<Integer> {
               ? (hasHomeLostIt(layout)
                   ? "nothing: its home has lost the bytes"
                   : "nothing: it has no memory yet")
-              : "not known, as its home is down; size and memory are the last that are known");
+              : "not known, as its home is down; size and memory are the last known values");
       return;
     }
     StatusText.line(out, "generation", region.generation());

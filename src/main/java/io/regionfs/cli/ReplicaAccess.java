@@ -50,8 +50,8 @@ final class ReplicaAccess {
       paramLabel = "HOST[:PORT]",
       split = ",",
       description =
-          "One or more replicas of the metadata service; the others are learned from them. Default:"
-              + " those of the mount, if there is one, with its secret.")
+          "One or more metadata replicas; the others are discovered. Default: the mount's"
+              + " replicas and secret.")
   private List<String> metadata = new ArrayList<>();
 
   @Mixin private final FabricOptions fabric = new FabricOptions();

@@ -25,9 +25,10 @@ import picocli.CommandLine.Spec;
     name = "save",
     sortOptions = false,
     description = {
-      "Save a directory with everything in it to a tar archive.",
-      "%nThe archive has holes, hard links, extended attributes and ACLs, too, and GNU tar reads"
-          + " it. Files that cannot be read are named at the end, and the exit code is 1.%n"
+      "Save a directory tree to a tar archive.",
+      "%nThe archive keeps holes, hard links, extended attributes and ACLs, and GNU tar"
+          + " can read it. Unreadable files are listed at the end, and the exit code is then"
+          + " 1.%n"
     },
     footer = {
       "%nExamples:",
@@ -37,21 +38,21 @@ import picocli.CommandLine.Spec;
 final class SaveCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
-  @Option(names = "--overwrite", description = "Replace ARCHIVE if it is there already.")
+  @Option(names = "--overwrite", description = "Replace ARCHIVE if it exists.")
   private boolean overwrite;
 
   @Option(names = "--json", description = "Print one JSON object.")
   private boolean json;
 
-  @Parameters(index = "0", paramLabel = "DIR", description = "What to save.")
+  @Parameters(index = "0", paramLabel = "DIR", description = "The directory to save.")
   private Path directory = Path.of("");
 
   @Parameters(
       index = "1",
       paramLabel = "ARCHIVE",
       description =
-          "The file to make, which only you can read. '-': write to stdout, and the summary to"
-              + " stderr.")
+          "The file to create, with mode 600. With '-', the archive goes to stdout and the"
+              + " summary to stderr.")
   private Path archive = Path.of("");
 
   @Override

@@ -63,7 +63,7 @@ final class SecretCheck {
     return new Finding(
         CHECK,
         Verdict.WARN,
-        "whoever reaches " + where + " may read and write everything",
+        "anyone who reaches " + where + " can read and write all files",
         OpenPorts.ADVICE);
   }
 

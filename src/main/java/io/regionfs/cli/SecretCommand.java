@@ -16,15 +16,15 @@ import picocli.CommandLine.Spec;
     name = "secret",
     sortOptions = false,
     description = {
-      "Make the secret of a cluster.",
-      "%nHosts that are started with --secret-file connect only to hosts with the same secret. Copy"
-          + " the file to all of them; it must be readable by its owner only.%n"
+      "Create the secret that hosts need to join a cluster.",
+      "%nA host with --secret-file connects only to hosts with the same secret. Copy the"
+          + " file to all hosts. Only its owner may be able to read it.%n"
     },
     commandListHeading = "%nCommands:%n",
     footer = {
       "%nExample:",
       "  regionfs secret new /etc/regionfs.secret",
-      "  regionfs mount /mnt/region --listen 10.0.0.1 --secret-file /etc/regionfs.secret"
+      "  regionfs mount /mnt/regions --listen 10.0.0.1 --secret-file /etc/regionfs.secret"
     })
 final class SecretCommand implements Runnable {
   @Spec private @Nullable CommandSpec spec;
@@ -40,8 +40,8 @@ final class SecretCommand implements Runnable {
       name = "read-only",
       description = {
         "Write a secret for read-only hosts into a new file.",
-        "%nIt is made from the cluster's secret. Hosts that have only this file can read everything"
-            + " and change nothing. Mount there with --read-only-host.%n"
+        "%nThis secret is derived from the cluster's. A host that has only this file can"
+            + " read all files, but change nothing. Mount there with --read-only-host.%n"
       })
   int createForReadOnlyHosts(
       @Parameters(paramLabel = "SECRET", description = "The cluster's secret.") Path secret,

@@ -22,16 +22,16 @@ final class SecretOption {
       names = "--secret-file",
       paramLabel = "FILE",
       description =
-          "The cluster's secret, as 'regionfs secret new' writes it: only who has it can connect."
-              + " Default: the file that $REGIONFS_SECRET_FILE names, or no secret.")
+          "The cluster's secret, from 'regionfs secret new'. Only hosts that have it can"
+              + " connect. Default: $REGIONFS_SECRET_FILE, or no secret.")
   private @Nullable Path given;
 
   @Option(
       names = "--encrypt",
       description =
-          "Encrypt calls, file bytes and the log between replicas, with TLS 1.3. All hosts must do"
-              + " so. RDMA devices cannot: only the log is encrypted there. Needs the secret."
-              + " Default: what $REGIONFS_ENCRYPT says (yes or no), or no.")
+          "Encrypt calls, file bytes and the Raft log with TLS 1.3. Needs the secret, and all"
+              + " hosts must give it. On RDMA devices only the log is encrypted. Default:"
+              + " $REGIONFS_ENCRYPT (yes or no), or no.")
   private boolean encrypt;
 
   private Map<String, String> environment = System.getenv();

@@ -27,11 +27,12 @@ import picocli.CommandLine.Spec;
     name = "status",
     sortOptions = false,
     description = {
-      "Show the cluster as a mount's node sees it.",
-      "%nNodes, capacity, regions, the fabric in use and why, the metadata service, and which calls"
-          + " this node has answered for others' data: reads and writes of exposed memory are one-"
-          + "sided and in none of them.%n"
-    })
+      "Show whether all is well, and the details of a mount.",
+      "%nThe first line is 'All is well' or the number of problems. Each problem is"
+          + " listed with its cure. Then come this mount's ports, device, memory and counters,"
+          + " and a table of all hosts.%n"
+    },
+    footer = {"%nExamples:", "  regionfs status", "  regionfs status --json /mnt/regions"})
 final class StatusCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
@@ -41,7 +42,7 @@ final class StatusCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "Where RegionFS is mounted. Default: the only mount; of several, a list.")
+      description = "A mount, or a path in it. Default: the only mount; several are listed.")
   private @Nullable Path directory;
 
   @Override
@@ -117,9 +118,9 @@ final class StatusCommand implements Callable<Integer> {
     }
     if (!node.isRunning()) {
       throw new CommandException(
-          "the node of "
+          "the process of "
               + mountPoint
-              + " was killed (process "
+              + " was killed (pid "
               + node.pid()
               + "): mount again, or clean up: "
               + Program.command("umount", node.mountPoint()));

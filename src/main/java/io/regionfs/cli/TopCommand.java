@@ -26,16 +26,16 @@ import picocli.CommandLine.Spec;
     name = "top",
     sortOptions = false,
     description = {
-      "Show what the hosts of the cluster do, as top(1) shows processes.",
-      "%nFor each host: memory that files use, and its programs' reads, writes and other requests with"
-          + " their bytes and the time they take. Then the busiest files, and what is wrong. Press h"
-          + " for the keys; q ends it. Without a terminal it prints a table each time.%n"
+      "Show the load of all hosts and the busiest files, live.",
+      "%nShows each host's memory, request rates, throughput and latency, then the"
+          + " busiest files and any trouble. Press h for help and q to quit. Without a"
+          + " terminal, it prints a table at each refresh.%n"
     },
     footer = {
       "%nExamples:",
       "  regionfs top",
       "  regionfs top -b -n 1                   one table",
-      "  regionfs top --json -d 10 /mnt/region  a line of JSON every 10 seconds"
+      "  regionfs top --json -d 10 /mnt/regions a line of JSON every 10 seconds"
     })
 final class TopCommand implements Callable<Integer> {
   private static final double LEAST_SECONDS = 0.1;
@@ -49,27 +49,27 @@ final class TopCommand implements Callable<Integer> {
       names = "-d",
       paramLabel = "SECONDS",
       description =
-          "Seconds between refreshes. Rates are those since the last refresh, of at most 60"
-              + " seconds. Default: ${DEFAULT-VALUE}.",
+          "Seconds between refreshes. Rates are averaged over this time, up to 60 seconds."
+              + " Default: ${DEFAULT-VALUE}.",
       defaultValue = "1")
   private String delay = "1";
 
   @Option(
       names = "-n",
       paramLabel = "COUNT",
-      description = "End after so many refreshes. Default: go on until it is ended.")
+      description = "Exit after this many refreshes. Default: run until interrupted.")
   private @Nullable Long count;
 
-  @Option(names = "-b", description = "Print tables, also on a terminal.")
+  @Option(names = "-b", description = "Print tables, even on a terminal.")
   private boolean batch;
 
-  @Option(names = "--json", description = "Print one JSON object in a line each time.")
+  @Option(names = "--json", description = "Print one line of JSON at each refresh.")
   private boolean json;
 
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "Where RegionFS is mounted. Default: the only mount.")
+      description = "A mount, or a path in it. Default: the only mount.")
   private @Nullable Path directory;
 
   @Override

@@ -32,14 +32,14 @@ final class TopScreen implements AutoCloseable {
 
   private static final List<String> HELP =
       List.of(
-          "q           end",
+          "q           quit",
           "h, ?        this help; any key leaves it",
           "space       refresh now",
           "d, s        seconds between refreshes",
           "M           sort by memory used",
           "P           sort by requests",
-          "B           sort by bytes read and written",
-          "T           sort by the time that reads and writes take",
+          "B           sort by throughput",
+          "T           sort by latency",
           "N           sort by name",
           "<, >        sort by the column to the left, to the right",
           "R           reverse the order",

@@ -35,13 +35,19 @@ import picocli.CommandLine.Spec;
     name = "umount",
     sortOptions = false,
     description = {
-      "Unmount, and end the node behind the mount.",
-      "%nReturns when both are gone. fusermount -u DIR, umount DIR and SIGTERM to the node do the"
-          + " same without waiting. A stale mount, whose node was killed, is cleaned up.",
-      "%nThe next mount with the same state directory has this host's files again: their bytes stay"
-          + " in its memory and, of a mount without --meta, their names on its disk. Until then"
-          + " other hosts cannot use those without copies. --discard removes them. A mount with"
-          + " --keep-on-disk writes them to its disk first, and the exit code is 1 if it cannot.%n"
+      "Unmount RegionFS, and stop its process.",
+      "%nReturns when the process has ended. umount(8), fusermount -u and SIGTERM do the"
+          + " same without waiting. A stale mount, whose process was killed, is cleaned up.",
+      "%nThis host's files stay in its memory, and the next mount with the same state"
+          + " directory finds them. Until then, other hosts can use only files that have"
+          + " copies. With 'mount --keep-on-disk' the files are written to disk first; the exit"
+          + " code is 1 if that fails.%n"
+    },
+    footer = {
+      "%nExamples:",
+      "  regionfs umount /mnt/regions",
+      "  regionfs umount --drain /mnt/regions    before maintenance",
+      "  regionfs umount --discard /mnt/regions  and delete the files"
     })
 final class UmountCommand implements Callable<Integer> {
   private static final Duration DEADLINE = Duration.ofSeconds(60);
@@ -54,40 +60,40 @@ final class UmountCommand implements Callable<Integer> {
   @Option(
       names = {"-l", "--lazy"},
       description =
-          "Take the mount away now even if it is in use, and return; the node ends when its last"
-              + " user is gone.")
+          "Detach the mount even if it is busy, and return at once. The process ends when the"
+              + " last file is closed.")
   private boolean lazy;
 
   @Option(
       names = "--drain",
       description =
-          "First move the files whose bytes are in this host's memory to other hosts, so that these"
-              + " can go on using them. If any has to stay, nothing is unmounted.")
+          "First move this host's files to other hosts. If a file cannot move, nothing is"
+              + " unmounted.")
   private boolean drain;
 
   @Option(
       names = "--discard",
       description =
-          "Remove all that the mount keeps: its names, and the memory it lends. Of a node that"
-              + " joined a cluster with --meta, the files whose home it is are lost.")
+          "Delete this host's files and free its memory. If this mount runs the metadata"
+              + " service, all files of the cluster are lost.")
   private boolean discard;
 
   @Option(
       names = "--state-dir",
       paramLabel = "DIR",
-      description = "With --discard, if the mount has ended: the --state-dir that it had.")
+      description = "For --discard after an unmount: the state directory of that mount.")
   private @Nullable Path stateDirectory;
 
   @Override
   public Integer call() throws InterruptedException {
     if (lazy && discard) {
-      throw wrong("--lazy does not wait for the end, so it goes not with --discard");
+      throw wrong("--lazy cannot be combined with --discard");
     }
     if (drain && (lazy || discard)) {
-      throw wrong("--drain goes neither with --lazy nor with --discard");
+      throw wrong("--drain cannot be combined with --lazy or --discard");
     }
     if (stateDirectory != null && !discard) {
-      throw wrong("--state-dir goes with --discard");
+      throw wrong("--state-dir needs --discard");
     }
     MountTable mounts = MountTable.now();
     Path mountPoint = Directories.mountPoint(directory, mounts);
@@ -129,7 +135,7 @@ final class UmountCommand implements Callable<Integer> {
   private void drain(Optional<RunningMounts.Entry> node, boolean alive) {
     if (node.isEmpty() || !alive) {
       throw new CommandException(
-          directory + " has no running node, so its files cannot move: mount it again first");
+          directory + " has no running process, so its files cannot move: mount it again first");
     }
     String name = node.get().control().ask(ControlCommand.STATUS).node().name();
     CommandLine command = Objects.requireNonNull(spec).commandLine();
@@ -201,7 +207,7 @@ final class UmountCommand implements Callable<Integer> {
     }
     String way = "; mount again to use them, or free them: " + Program.command(free.toArray());
     if (!ended) {
-      say("its node was killed: its files are kept in " + node.memoryDirectory() + way);
+      say("its process was killed: its files are kept in " + node.memoryDirectory() + way);
     } else {
       KeptFiles.in(state).ifPresent(kept -> say(kept.text() + Checkpointer.text(state) + way));
       LongWork last = LongWork.in(state);

@@ -44,7 +44,7 @@ final class UnmountWarnings {
     if (node.ownsCluster()) {
       lines.add(
           who
-              + " use the metadata that this node keeps: "
+              + " use the metadata service of this mount: "
               + (discard
                   ? "they lose all files"
                   : "they wait until it is mounted again with the same --state-dir and --listen"));

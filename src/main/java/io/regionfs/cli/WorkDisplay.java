@@ -41,7 +41,7 @@ final class WorkDisplay {
     }
     if (busy && System.nanoTime() - next >= 0) {
       next = System.nanoTime() + NEXT_NANOS;
-      lines.accept("the node " + work.text());
+      lines.accept("the mount's process " + work.text());
     }
     return busy;
   }

@@ -61,7 +61,7 @@ public final class Addresses {
   /** The name of a host does not resolve. */
   public static final class UnknownName extends IllegalArgumentException {
     private UnknownName(String host, UnknownHostException cause) {
-      super("'" + host + "' is no address, and no known host", cause);
+      super("'" + host + "' is neither an address nor a known host name", cause);
     }
   }
 

@@ -28,7 +28,7 @@ public final class Listening {
       return new IOException(
           "cannot listen at "
               + Addresses.text(address)
-              + ": it is no address of this host (give --listen one of 'ip addr')",
+              + ": it is not an address of this host (give --listen one of 'ip addr')",
           cause);
     }
     return new IOException(

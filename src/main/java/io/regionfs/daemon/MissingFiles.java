@@ -41,7 +41,7 @@ record MissingFiles(Metadata metadata, RpcTransport transport) {
       LOG.debug("{} does not answer", home.name(), e);
       return new FileMessages.Missing(List.of(), home.name());
     } catch (InterruptedException e) {
-      throw new CommandException("the node is being unmounted", e);
+      throw new CommandException("the mount is ending", e);
     }
   }
 

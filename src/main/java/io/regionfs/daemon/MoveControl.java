@@ -191,7 +191,7 @@ final class MoveControl {
     } catch (RpcException e) {
       throw new CommandException(node.name() + " does not answer: " + e.getMessage(), e);
     } catch (InterruptedException e) {
-      throw new CommandException("the node is being unmounted", e);
+      throw new CommandException("the mount is ending", e);
     }
   }
 

@@ -465,8 +465,8 @@ public final class Node implements ServingProcess {
       return "";
     }
     String text =
-        "the memory of this mount's files is gone, as after a restart of the host: they read EIO"
-            + " and can be removed ("
+        "the memory of this mount's files is gone, as after a restart of the host: reading"
+            + " them fails with EIO, and they can be removed ("
             + directory.options().directory()
             + " is not there)";
     LOG.warn("{}", text);
@@ -567,7 +567,7 @@ public final class Node implements ServingProcess {
       }
       if (e.errno() == Errno.EEXIST && otherName == null) {
         throw new CommandException(
-            "the cluster has a living node of the name " + name + ": give another --name", e);
+            "the cluster has a running host named " + name + ": give another --name", e);
       }
       throw e;
     }

@@ -17,9 +17,9 @@ public final class OpenPorts {
   /** A message for the user; empty if there is nothing to say. */
   public static String warning(InetAddress listening, ClusterSecret secret) {
     return areAt(listening, secret)
-        ? "whoever reaches "
+        ? "anyone who reaches "
             + listening.getHostAddress()
-            + " may read and write everything, as there is no secret: "
+            + " can read and write all files, because there is no secret: "
             + ADVICE
         : "";
   }

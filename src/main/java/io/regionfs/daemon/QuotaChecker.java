@@ -76,7 +76,7 @@ record QuotaChecker(MetadataClient metadata, RpcTransport transport) {
       return new QuotaMessages.HostChecked(
           node.name(), null, null, "it does not answer: " + e.getMessage());
     } catch (InterruptedException e) {
-      throw new CommandException("the node is being unmounted", e);
+      throw new CommandException("the mount is ending", e);
     }
   }
 }

@@ -69,7 +69,7 @@ record QuotaControl(MetadataClient metadata, RpcTransport transport, String moun
       try {
         Thread.sleep(PAUSE_MILLIS);
       } catch (InterruptedException e) {
-        throw new CommandException("the node is being unmounted", e);
+        throw new CommandException("the mount is ending", e);
       }
       unaware = metadata.quotas().unaware();
     }

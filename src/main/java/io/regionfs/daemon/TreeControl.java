@@ -129,7 +129,12 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
       try {
         metadata.forget(node.id());
       } catch (FsException e) {
-        throw new CommandException(name + " stays: " + e.detail() + cure(e.errno(), node), e);
+        throw new CommandException(
+            name
+                + " stays: "
+                + (node.alive() && e.errno() == Errno.EBUSY ? "it is up" : e.detail())
+                + cure(e.errno(), node),
+            e);
       }
     }
     return new ControlCommand.Empty();

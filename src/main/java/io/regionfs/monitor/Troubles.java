@@ -47,7 +47,7 @@ public record Troubles(String service) {
       found.add(
           new Trouble(
               "",
-              "the metadata service does not say which files lack a host",
+              "the metadata service cannot count damaged files",
               metaStatus + " shows whether its replicas work and have this host's version"));
     }
     for (ClusterActivity.Host host : hosts) {
@@ -87,7 +87,7 @@ public record Troubles(String service) {
                   + Sizes.format(activity.getUsedBytes())
                   + " of "
                   + Sizes.format(activity.getLentBytes())
-                  + " that it lends",
+                  + " of its memory",
               "remove files there, or mount with more --memory"));
     }
   }
@@ -100,7 +100,9 @@ public record Troubles(String service) {
       found.add(
           new Trouble(
               name,
-              (host.alive() ? "is silent: " : "is down: ") + Counts.files(away) + " cannot be read",
+              (host.alive() ? "does not answer: " : "is down: ")
+                  + Counts.files(away)
+                  + " cannot be read",
               "mount there again, with the same --state-dir; if the host is lost, remove the files"
                   + " that 'regionfs find --away' lists, then run: "
                   + ShellWords.command("regionfs", "host", "forget", name)));
@@ -110,7 +112,7 @@ public record Troubles(String service) {
       found.add(
           new Trouble(
               name,
-              "is down: the directories that it was changing cannot be used"
+              "is down: its delegated directories cannot be used"
                   + (seconds == null ? "" : " until it is back, or for " + seconds + " s more"),
               "mount there again, with the same --state-dir; to give up its last changes now, run: "
                   + ShellWords.command("regionfs", "meta", "release", name, "--meta", service)));

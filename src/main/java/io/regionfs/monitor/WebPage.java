@@ -124,9 +124,9 @@ public final class WebPage implements AutoCloseable {
   public static String warning(@Nullable InetSocketAddress address) {
     return address == null || address.getAddress().isLoopbackAddress()
         ? ""
-        : "whoever reaches http://"
+        : "anyone who reaches http://"
             + Addresses.text(address)
-            + "/ can read names and use of files there, also without the cluster's secret";
+            + "/ can see file names and activity, even without the cluster's secret";
   }
 
   public InetSocketAddress address() {

@@ -75,7 +75,7 @@ public final class MemoryDirectory implements AutoCloseable {
         path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     FileChannel file = tryLock(path);
     if (file == null) {
-      throw new IOException("the memory directory " + path + " is in use by another node");
+      throw new IOException("the memory directory " + path + " is in use by another mount");
     }
     MemoryDirectory directory = new MemoryDirectory(path, file);
     try {

@@ -24,7 +24,7 @@ final class Audit {
 
   /** Whether all files have all their copies, and these are equal. */
   boolean copies() throws IOException, InterruptedException {
-    return run("different, made anew", "check");
+    return run("different, being rebuilt", "check");
   }
 
   void replicas() throws IOException, InterruptedException {
@@ -32,7 +32,7 @@ final class Audit {
   }
 
   void quotas() throws IOException, InterruptedException {
-    run("counted, but|wrong directory|another amount", "quota", "check");
+    run("counted, but|wrong directory|more or less memory", "quota", "check");
   }
 
   /**

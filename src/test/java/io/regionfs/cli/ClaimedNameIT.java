@@ -25,7 +25,7 @@ class ClaimedNameIT {
       command.add("--meta=" + service);
       Shell.Result refused = mounts.shell.regionfs(command.toArray());
       assertThat(refused.exit()).isNotZero();
-      assertThat(refused.err()).contains("a living node of the name host", "another --name");
+      assertThat(refused.err()).contains("a running host named host", "another --name");
       assertThat(Files.readString(host.resolve("file"))).isEqualTo("text");
       mounts.discard(host).succeeded();
     }

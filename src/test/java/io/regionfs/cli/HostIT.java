@@ -43,7 +43,7 @@ class HostIT {
           .hasLineCount(1);
       Shell.Result refused = cluster.shell.regionfs("host", "forget", "host-2", one);
       long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-      while (refused.err().contains("it is at work") && System.nanoTime() < end) {
+      while (refused.err().matches("(?s).*it is (up|at work).*") && System.nanoTime() < end) {
         Thread.sleep(200);
         refused = cluster.shell.regionfs("host", "forget", "host-2", one);
       }

@@ -12,6 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
+import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.Model.CommandSpec;
 
 class MainTest {
@@ -113,7 +114,7 @@ class MainTest {
   @Test
   void doctorChecksTheOptionsOfAMount() {
     assertThat(run("doctor", "--listen", "192.0.2.1")).isEqualTo(1);
-    assertThat(out.toString()).contains("192.0.2.1 is no address of this host");
+    assertThat(out.toString()).contains("192.0.2.1 is not an address of this host");
     assertThat(run("doctor", "--rdma-device", "nothing")).isEqualTo(1);
     assertThat(out.toString()).contains("fail  fabric", "no RDMA device");
     assertThat(run("doctor", "--listen", "0.0.0.0")).isEqualTo(2);
@@ -194,5 +195,18 @@ class MainTest {
             .anyMatch(one -> one.paramLabel().matches("DIR|PATH|FILE"));
       }
     }
+  }
+
+  @Test
+  void helpSaysHostAndFits80Columns() {
+    for (NamedCommand command : NamedCommand.allOf(Main.commandLine())) {
+      String help = command.command().setUsageHelpAutoWidth(false).getUsageMessage(Ansi.OFF);
+      assertThat(help.lines()).as(command.name()).allMatch(line -> line.length() <= 80);
+      assertThat(command.summary()).doesNotContainPattern("\\bnodes?\\b");
+    }
+    assertThat(run("mount", "--help")).isZero();
+    assertThat(out.toString())
+        .contains("50%", "timeout=SECONDS")
+        .doesNotContainPattern("\\bnodes?\\b");
   }
 }

@@ -156,7 +156,7 @@ class MetaIT {
     Shell.Result wiped = start(3, peers);
     assertThat(wiped.exit()).as("%s", wiped).isEqualTo(1);
     assertThat(wiped.err()).contains("another disk", "meta remove 3").hasLineCount(1);
-    assertThat(meta("remove", 9).err()).contains("no member", "1, 2, 3");
+    assertThat(meta("remove", 9).err()).contains("not a member", "1, 2, 3");
     meta("remove", 3).succeeded();
     assertThat(meta("add", peers(3)).err()).contains("never used");
     assertThat(meta("add", "2=" + address(4)).err()).contains("member already");

@@ -2,6 +2,8 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
 import io.regionfs.auth.SecretFile;
 import java.nio.file.Path;
@@ -72,7 +74,19 @@ class ReportsIT {
         .isEqualTo("{\"files\":1,\"bytes\":5,\"partlyMoved\":0,\"copiesLeft\":0,\"failures\":[]}");
     assertThat(json("drain", "--json", "two", one).get("bytes")).isEqualTo(5L);
     assertThat(json("balance", "--json", one).get("failures")).isEqualTo(List.of());
-    assertThat(json("check", "--json", one).get("problems")).isEqualTo(List.of());
+    assertThat(json("drain", "--json", "--undo", "two", one).get("files")).isEqualTo(0L);
+
+    mounts
+        .shell
+        .run("setfattr", "-n", "user.regionfs.replicas", "-v", 2, one.resolve("d/f"))
+        .succeeded();
+    HostMessages.ActivityRequest now = new HostMessages.ActivityRequest(null, null);
+    Shell.await(
+        "the page and top see the copy",
+        () ->
+            mounts.node(one).control().ask(ControlCommand.ACTIVITY, now).hosts().stream()
+                .anyMatch(host -> host.copies() == 1 && host.copyBytes() > 0));
+    assertThat(text("check", "--json", one)).isEqualTo("{\"files\":1,\"problems\":[]}\n");
   }
 
   @Test

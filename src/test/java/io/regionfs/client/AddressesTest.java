@@ -69,7 +69,7 @@ class AddressesTest {
         .containsExactly(Addresses.service("10.1.2.3"));
     assertThat(warnings).singleElement().asString().contains("[retired]", "left out");
     assertThatThrownBy(() -> Addresses.services(List.of("[a]", "[b]"), warnings::add))
-        .hasMessageContainingAll("[a]", "[b]", "no known host");
+        .hasMessageContainingAll("[a]", "[b]", "nor a known host");
     assertThatThrownBy(() -> Addresses.services(List.of("10.1.2.3", "10.1.2.4:x"), warnings::add))
         .hasMessageContaining("not a port number");
   }

@@ -15,7 +15,7 @@ class ListeningTest {
   @Test
   void anAddressOfAnotherHostIsNotInUse() {
     assertThat(refusal("192.0.2.1"))
-        .hasMessageContainingAll("192.0.2.1:7000", "no address of this host", "ip addr");
+        .hasMessageContainingAll("192.0.2.1:7000", "not an address of this host", "ip addr");
     assertThat(refusal("127.0.0.2")).hasMessageContainingAll("in use", "give another --listen");
   }
 }

@@ -93,7 +93,7 @@ class TroublesTest {
         FileGroups.newBuilder().addAbsentWithDirectories(2).putReleaseSeconds(2, 290).build();
     assertThat(texts(hosts, new HurtFiles(hosts, held), SERVICE))
         .containsExactly(
-            "b: is down: the directories that it was changing cannot be used until it is back, or for 290 s more");
+            "b: is down: its delegated directories cannot be used until it is back, or for 290 s more");
   }
 
   @Test
@@ -152,7 +152,7 @@ class TroublesTest {
     assertThat(of(List.of(host("a", true, null)))).containsExactly("a: does not answer");
     Activity bad = WELL.toBuilder().setUsedBytes(96).setTrouble("port down").build();
     assertThat(of(List.of(host("a", true, bad))))
-        .containsExactly("a: port down", "a: has used 96 B of 100 B that it lends");
+        .containsExactly("a: port down", "a: has used 96 B of 100 B of its memory");
   }
 
   @Test
@@ -163,6 +163,6 @@ class TroublesTest {
         .contains("metadata service does not answer");
     assertThat(texts(List.of(), null, service(true, "replica 2 x")))
         .containsExactly(": metadata service: replica 2 x");
-    assertThat(texts(List.of(), null, SERVICE)).singleElement().asString().contains("does not say");
+    assertThat(texts(List.of(), null, SERVICE)).singleElement().asString().contains("cannot count");
   }
 }

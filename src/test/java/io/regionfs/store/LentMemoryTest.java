@@ -101,7 +101,7 @@ class LentMemoryTest {
                   LentMemory.open(
                       options, host.fabric, LentMemoryFixture.SELF, AnonymousBuffer::new))
           .isInstanceOf(IOException.class)
-          .hasMessageContaining("in use by another node");
+          .hasMessageContaining("in use by another mount");
       assertThat(MemoryDirectory.delete(host.directory)).isFalse();
       host.write(host.open(1), 0, pattern(100, 1));
     }

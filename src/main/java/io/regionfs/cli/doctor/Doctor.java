@@ -39,7 +39,7 @@ public final class Doctor {
 
   private static RdmaChecks.Question noQuestions() {
     return (device, address) -> {
-      throw new IOException("not this host's: it cannot be asked");
+      throw new IOException("not this host's, so it cannot be checked");
     };
   }
 

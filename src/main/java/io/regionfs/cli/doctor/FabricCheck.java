@@ -53,7 +53,7 @@ public final class FabricCheck {
     if (!Addresses.isOfThisHost(address.getAddress())) {
       return Finding.fail(
           "listen",
-          address.getAddress().getHostAddress() + " is no address of this host",
+          address.getAddress().getHostAddress() + " is not an address of this host",
           "give --listen one of 'ip addr'");
     }
     return any

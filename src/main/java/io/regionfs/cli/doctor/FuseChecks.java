@@ -21,7 +21,7 @@ record FuseChecks(ExaminedMachine machine) {
     if (!Files.exists(device)) {
       return Finding.fail(
           "fuse device",
-          "/dev/fuse is not there",
+          "/dev/fuse is missing",
           "modprobe fuse; in a container: start it with --device /dev/fuse --cap-add SYS_ADMIN");
     }
     try {
@@ -44,16 +44,14 @@ record FuseChecks(ExaminedMachine machine) {
         .orElseGet(
             () ->
                 Finding.fail(
-                    "fuse library",
-                    library + " is in no library directory",
-                    "apt-get install libfuse2"));
+                    "fuse library", library + " is not installed", "apt-get install libfuse2"));
   }
 
   private Finding fusermount() {
     if (machine.uid() == 0 && !machine.mayMount()) {
       return Finding.fail(
           "fusermount",
-          "user 0 may not mount here, and it does not help: CAP_SYS_ADMIN is missing",
+          "root cannot mount here, and fusermount does not help: CAP_SYS_ADMIN is missing",
           "start the container with --cap-add SYS_ADMIN; after unshare -r: unshare -rm");
     }
     Verdict without = machine.mayMount() ? Verdict.WARN : Verdict.FAIL;

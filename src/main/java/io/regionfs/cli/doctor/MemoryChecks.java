@@ -27,7 +27,7 @@ record MemoryChecks(ExaminedMachine machine) {
   private Finding logout() {
     String warning = new LogoutCleanup(machine.root(), machine.uid()).warning(Path.of("/dev/shm"));
     return warning.isEmpty()
-        ? Finding.ok("logout", "this user's files in /dev/shm survive it")
+        ? Finding.ok("logout", "this user's files in /dev/shm survive a logout")
         : Finding.of("logout", Finding.Verdict.WARN, warning);
   }
 
@@ -78,7 +78,7 @@ record MemoryChecks(ExaminedMachine machine) {
         ? Finding.ok("memory limit", found)
         : Finding.warn(
             "memory limit",
-            found + ": little to lend, as a node needs some 200 MiB itself",
+            found + ": little to lend, as the mount's process needs about 200 MiB",
             "raise " + group.limitFile() + "; docker run --memory=2g");
   }
 
@@ -94,7 +94,7 @@ record MemoryChecks(ExaminedMachine machine) {
           "huge pages",
           policy.contains("[deny]")
               ? "/" + HUGE_PAGES + " forbids them"
-              : "for what files fill, where the node may mount (see mount --huge-pages)");
+              : "used for large files if the mount is root's (see mount --huge-pages)");
     } catch (IOException e) {
       return Finding.ok("huge pages", "unknown: " + Directories.reason(e));
     }
@@ -115,7 +115,7 @@ record MemoryChecks(ExaminedMachine machine) {
           ? Finding.ok("state", found)
           : Finding.warn(
               "state",
-              found + ": below 64 MiB a metadata service takes no changes",
+              found + ": below 64 MiB a metadata service refuses changes",
               "make room, or give --state-dir on another disk");
     } catch (IOException e) {
       return Finding.warn("state", state + ": " + Directories.reason(e), "give --state-dir");

@@ -22,7 +22,7 @@ record NetworkChecks(ExaminedMachine machine) {
     String pair = port + " and " + (port + 1) + " on 127.0.0.1";
     return Addresses.pairIsFree(InetAddress.getLoopbackAddress(), port)
         ? Finding.ok("ports", pair + " are free")
-        : Finding.ok("ports", pair + " are in use: a mount without --listen takes free ones");
+        : Finding.ok("ports", pair + " are in use: a mount will choose free ports");
   }
 
   private Finding namespaces() {
@@ -35,14 +35,14 @@ record NetworkChecks(ExaminedMachine machine) {
     if (ip == null) {
       return Finding.warn(
           "namespaces",
-          "no ip program: scripts/cluster cannot make hosts (mounting needs it not)",
+          "no ip program: scripts/cluster cannot make hosts (not needed to mount)",
           "apt-get install iproute2");
     }
     return machine.uid() == 0
         ? Finding.ok("namespaces", ip + ", root: scripts/cluster can make hosts")
         : Finding.warn(
             "namespaces",
-            "not root: scripts/cluster cannot make hosts (mounting needs it not)",
+            "not root: scripts/cluster cannot make hosts (not needed to mount)",
             "run scripts/cluster as root");
   }
 }

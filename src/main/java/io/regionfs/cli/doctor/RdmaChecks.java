@@ -40,11 +40,12 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
     try {
       all = devices.all();
     } catch (IOException e) {
-      return List.of(Finding.warn("rdma", "unreadable: " + Directories.reason(e), "look as root"));
+      return List.of(
+          Finding.warn("rdma", "unreadable: " + Directories.reason(e), "run this as root"));
     }
     if (all.isEmpty()) {
       return List.of(
-          Finding.ok("rdma", "no device: the software fabric will be used (TCP, no set-up needed)"),
+          Finding.ok("rdma", "no device: the software device will use TCP, which needs no setup"),
           memoryLock(false));
     }
     List<Finding> findings = new ArrayList<>();
@@ -86,7 +87,7 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
               "rdma driver", "no driver in /etc/libibverbs.d", "apt-get install ibverbs-providers")
           : Finding.ok("rdma driver", String.join(" ", names.stream().sorted().toList()));
     } catch (IOException e) {
-      return Finding.warn("rdma driver", Directories.reason(e), "look as root");
+      return Finding.warn("rdma driver", Directories.reason(e), "run this as root");
     }
   }
 
@@ -112,7 +113,7 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
             lock.text()
                 + ": an RDMA device needs "
                 + (MemoryLock.LEAST_BYTES >> 20)
-                + " MiB and as much as is to be lent",
+                + " MiB plus the memory to lend",
             MemoryLock.cure());
       }
       return Finding.ok(

@@ -88,7 +88,7 @@ public record ReplicaAddresses(TreeMap<Integer, InetSocketAddress> addresses) {
     InetSocketAddress address = Addresses.service(text.substring(equals + 1).strip());
     if (address.getAddress().isAnyLocalAddress()) {
       throw new IllegalArgumentException(
-          "'" + text + "': give the address that the other replicas and the nodes reach");
+          "'" + text + "': give the address that the other replicas and the hosts reach");
     }
     return Map.entry(id, withRoomAbove(address));
   }

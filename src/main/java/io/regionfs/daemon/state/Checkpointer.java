@@ -94,9 +94,9 @@ public final class Checkpointer implements AutoCloseable {
         if (header != null && header.node() != state.key()) {
           throw new CommandException(
               directory
-                  + " keeps the memory of another node, "
+                  + " keeps the memory of another mount, "
                   + header.owner()
-                  + ": give another --keep-on-disk; if it is the same node, restore its state"
+                  + ": give another --keep-on-disk; if it is the same mount, restore its state"
                   + " directory; if nobody needs it, "
                   + ShellWords.command("rm", "-f", copy.file(), copy.file() + ".new"));
         }
@@ -137,12 +137,11 @@ public final class Checkpointer implements AutoCloseable {
           copy,
           new IOException(
               new Checkpoint(last.directory()).file()
-                  + " is missing, which has the memory of this node's files (is its disk"
-                  + " mounted?)"));
+                  + " is missing, which has the memory of this mount's files (is its disk mounted?)"));
     }
     if (directory == null) {
       throw new CommandException(
-          "the memory of this node's files is on disk: give "
+          "the memory of this mount's files is on disk: give "
               + ShellWords.command("--keep-on-disk", last.directory())
               + "; "
               + state.giveUp());

@@ -58,7 +58,7 @@ record Identity(long key, String cluster, boolean keepsNames, String memory) {
       throw new CommandException(
           "state directory "
               + stateDirectory
-              + " belongs to a node of cluster "
+              + " belongs to a mount of cluster "
               + cluster
               + ", and this is cluster "
               + clusterId

@@ -185,10 +185,8 @@ public final class LentDirectory implements AutoCloseable {
     if (passesThrough) {
       return "by the kernel itself (passthrough)";
     }
-    return "by the node: "
-        + (refusal.isEmpty()
-            ? "the kernel does not take them (it takes Linux 6.9 and CAP_SYS_ADMIN)"
-            : refusal);
+    return "by the mount's process: "
+        + (refusal.isEmpty() ? "passthrough needs Linux 6.9 and CAP_SYS_ADMIN" : refusal);
   }
 
   /** The huge-page policy of the directory's filesystem, as {@link HugePages} names it. */

@@ -61,8 +61,8 @@ final class LentFiles {
           RegionLocation.own(directory)
               + " has none of the files that "
               + slots
-              + " lists: start the node where it ran before (a container has mounts of its own); if"
-              + " the memory is gone, remove "
+              + " lists: mount where it ran before (a container has mounts of its own); if the"
+              + " memory is gone, remove "
               + directory
               + ", then the files read EIO and can be removed");
     }

@@ -83,7 +83,7 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
                   + Sizes.format(group.limitBytes())
                   + ", of which "
                   + Sizes.format(Math.max(0, group.usedBytes() - passing - resident))
-                  + " are in use by others, and the node itself needs "
+                  + " are in use by others, and the mount's process needs "
                   + Sizes.format(busy),
               "raise " + group.limitFile()));
     }
@@ -109,7 +109,7 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
         false,
         "this machine has "
             + Sizes.format(all)
-            + (lent == 0 ? "" : ", of which other nodes lend " + Sizes.format(lent)),
+            + (lent == 0 ? "" : ", of which other mounts lend " + Sizes.format(lent)),
         lent == 0 ? "give it more" : "unmount others");
   }
 

@@ -34,7 +34,7 @@ public final class NodeState {
   public static NodeState open(NodeOptions options, Path memory) throws IOException {
     Path directory = options.stateDirectory();
     String giveUp =
-        "to give up this node's files: "
+        "to give up this mount's files: "
             + Program.command(
                 "umount", "--discard", options.mountPoint(), "--state-dir", directory);
     Discarding.finish(directory);
@@ -53,7 +53,7 @@ public final class NodeState {
     Path names = directory.resolve(KeptFiles.METADATA);
     boolean there = Files.exists(names.resolve(ReplicaIdentity.FILE));
     if (isNew && there) {
-      throw missing(directory.resolve(Identity.FILE), "who this node is", names.toString());
+      throw missing(directory.resolve(Identity.FILE), "this mount's identity", names.toString());
     }
     if (!wanted && (there || identity.keepsNames())) {
       throw new CommandException(
@@ -67,7 +67,7 @@ public final class NodeState {
       throw new CommandException(
           "state directory "
               + directory
-              + " belongs to a node of cluster "
+              + " belongs to a mount of cluster "
               + identity.cluster()
               + ": give its --meta, or another --state-dir; "
               + giveUp);
@@ -87,12 +87,14 @@ public final class NodeState {
     if (isNew && LentFiles.count(memory) > 0) {
       KeptFiles.noteOfKilled(directory, memory); // so that --discard finds it
       throw missing(
-          directory.resolve(Identity.FILE), "who this node is", "memory of its files in " + memory);
+          directory.resolve(Identity.FILE),
+          "this mount's identity",
+          "memory of its files in " + memory);
     }
     Path before = Path.of(identity.memory());
     if (!identity.memory().isEmpty() && !before.equals(memory) && LentFiles.count(before) > 0) {
       throw new CommandException(
-          "the memory of this node's files is in "
+          "the memory of this mount's files is in "
               + before
               + ", not in "
               + memory

@@ -109,7 +109,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     try {
       thread.execute(() -> responder.reply(reply(request.getActivity())));
     } catch (RejectedExecutionException e) {
-      responder.reply(Refusal.of(Errno.EAGAIN, "the node is ending"));
+      responder.reply(Refusal.of(Errno.EAGAIN, "the mount is ending"));
     }
   }
 
@@ -118,7 +118,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
       return Reply.newBuilder().setActivity(answer(query)).build();
     } catch (RuntimeException e) {
       LOG.error("Could not tell what this node does", e);
-      return Refusal.of(Errno.EIO, "the node failed; its log says why");
+      return Refusal.of(Errno.EIO, "the mount has failed; its log says why");
     }
   }
 

@@ -150,7 +150,7 @@ public record Candidates(InetAddress address, List<RdmaDevice> devices) {
     if (holder.isEmpty() && !address.isLoopbackAddress()) {
       throw new IOException(
           text
-              + " is no address of this host: give --listen one that an RDMA device serves: "
+              + " is not an address of this host: give --listen one that an RDMA device serves: "
               + host.listed(devices));
     }
     if (!address.isLoopbackAddress()) {

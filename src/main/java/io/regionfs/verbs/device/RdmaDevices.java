@@ -194,7 +194,7 @@ public record RdmaDevices(Path root, Map<String, List<InetAddress>> addresses) {
         .distinct();
   }
 
-  /** The interface that has an address. Empty if it is no address of this host. */
+  /** The interface that has an address. Empty if it is not an address of this host. */
   String interfaceOf(InetAddress address) {
     return addresses.entrySet().stream()
         .filter(entry -> entry.getValue().contains(address))

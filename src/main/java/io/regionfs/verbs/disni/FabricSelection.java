@@ -107,7 +107,7 @@ public record FabricSelection(
         options,
         address,
         address.getHostAddress()
-            + " is no address of an RDMA device; there is "
+            + " is not an address of an RDMA device; there is "
             + host.listed(all));
   }
 

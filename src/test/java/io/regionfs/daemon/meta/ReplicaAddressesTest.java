@@ -66,7 +66,7 @@ class ReplicaAddressesTest {
     List<String> peers = List.of(THREE.get(0), THREE.get(1), "3=[retired]");
     List<String> warnings = new ArrayList<>();
     assertThatThrownBy(() -> ReplicaAddresses.parse(peers, state, warnings::add))
-        .hasMessageContaining("no known host");
+        .hasMessageContaining("nor a known host");
     ReplicaIdentity.in(state, 1, "127.0.0.1:7000").in("cluster", THREE).keep(state);
     assertThat(ReplicaAddresses.parse(peers, state, warnings::add))
         .isEqualTo(ReplicaAddresses.parse(THREE));

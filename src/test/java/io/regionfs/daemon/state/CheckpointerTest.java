@@ -235,7 +235,7 @@ class CheckpointerTest {
     Path first = state;
     state = Directories.makePrivate(directory.resolve("other"));
     assertThatThrownBy(() -> open(disk))
-        .hasMessageContainingAll("another node", first.toString(), "another --keep-on-disk");
+        .hasMessageContainingAll("another mount", first.toString(), "another --keep-on-disk");
     assertThat(disk.resolve("regionfs-memory")).exists();
     Files.writeString(disk.resolve("regionfs-memory"), "somebody's");
     assertThatThrownBy(() -> open(disk)).hasMessageContaining("is no copy of RegionFS's");

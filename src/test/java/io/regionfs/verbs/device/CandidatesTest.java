@@ -71,7 +71,7 @@ class CandidatesTest {
     assertThat(find("fe80::1%1", null).only()).extracting(RdmaDevice::name).isEqualTo("rxe1");
     assertThat(find(null, "rxe1").address()).isEqualTo(ip("fd00::1"));
     assertRefused("fe80::1", null, "link-local", "--listen fe80:0:0:0:0:0:0:1%eth1");
-    assertRefused("fd00::2", null, "no address of this host", "rxe1 (fd00:0:0:0:0:0:0:1)");
+    assertRefused("fd00::2", null, "not an address of this host", "rxe1 (fd00:0:0:0:0:0:0:1)");
     host.address("eth1", "10.1.0.1", "fd00::1", "fe80::1%1");
     assertThat(find(null, "rxe1").address()).isEqualTo(ip("10.1.0.1"));
     host.address("eth1", "fe80::1%1");
@@ -90,7 +90,7 @@ class CandidatesTest {
   void whatIsNotThereIsSaidWithItsCure() throws IOException {
     assertRefused("10.0.0.1", null, "no RDMA device", "rdma link add", "--fabric soft");
     host.device("siw0", "siw", ACTIVE, "eth0");
-    assertRefused("10.9.9.9", null, "10.9.9.9", "no address of this host", "siw0 (10.0.0.1)");
+    assertRefused("10.9.9.9", null, "10.9.9.9", "not an address of this host", "siw0 (10.0.0.1)");
     assertRefused("10.0.0.1", "mlx5_0", "mlx5_0", "siw0 (10.0.0.1)");
     assertRefused("10.0.0.1", "siw0:2", "siw0 has no port 2");
     host.address("eth2", "10.2.0.1");

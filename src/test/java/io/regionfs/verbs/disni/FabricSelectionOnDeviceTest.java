@@ -55,7 +55,7 @@ class FabricSelectionOnDeviceTest {
         .hasMessageContaining("no RDMA device serves 127.0.0.1");
     assertThatThrownBy(() -> choose(Wish.VERBS, null, InetAddress.getByName("192.0.2.1")))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("no address of this host");
+        .hasMessageContaining("not an address of this host");
     assertThatThrownBy(() -> choose(Wish.AUTO, "nothing0", ADDRESS))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("nothing0");
