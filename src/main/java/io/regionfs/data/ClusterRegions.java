@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -28,7 +29,16 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterRegions implements Regions {
   private static final long ORDINARY_FILE_BYTES = 256 << 20;
 
+  /**
+   * A smaller file is not worth the call to its primary, and its backup may lag behind a journal.
+   */
+  private static final long LEAST_SPREAD_BYTES = 1 << 20;
+
   private final NodeId self;
+
+  /** Tells this host from others that read the same file. */
+  private final int turn;
+
   private final Regions local;
   private final Regions remote;
   private final Metadata metadata;
@@ -37,6 +47,7 @@ public final class ClusterRegions implements Regions {
   /** The caller closes the arguments. */
   public ClusterRegions(NodeId self, Regions local, Regions remote, Metadata metadata) {
     this.self = self;
+    this.turn = self.equals(NodeId.NONE) ? ThreadLocalRandom.current().nextInt() : self.value();
     this.local = local;
     this.remote = remote;
     this.metadata = metadata;
@@ -129,9 +140,7 @@ public final class ClusterRegions implements Regions {
       parts.forEach(Region::close);
       throw e;
     }
-    return parts.size() == 1
-        ? parts.get(0)
-        : new MultipartRegion(new Parts(layout, parts), this::areAllUpgraded);
+    return joined(layout, parts);
   }
 
   /**
@@ -148,6 +157,46 @@ public final class ClusterRegions implements Regions {
       }
       return remote.open(inode, host, false, layout.version());
     }
+  }
+
+  /**
+   * The file as this host reads it while nobody writes: each part from one of its replicas. Null if
+   * these are the primaries. A region that only reads holds nothing, so nobody closes the result.
+   */
+  @SuppressWarnings("MustBeClosedChecker") // see above
+  @Nullable Region openReplicas(InodeId inode) {
+    Attributes file = metadata.attributes(inode);
+    Layout layout = file.layout();
+    if (file.allocatedBytes() < LEAST_SPREAD_BYTES
+        || layout.parts().stream()
+            .allMatch(part -> replicaToRead(inode, part).equals(part.primary()))) {
+      return null;
+    }
+    List<Region> parts = new ArrayList<>();
+    for (ReplicaSet part : layout.parts()) {
+      NodeId host = replicaToRead(inode, part);
+      Long number =
+          host.equals(part.primary()) ? null : remote.equalBackups(inode, part.primary()).get(host);
+      parts.add(
+          number == null
+              ? openPart(inode, layout, part.primary(), false)
+              : at(host).readBackup(inode, host, number));
+    }
+    return joined(layout, parts);
+  }
+
+  /** This host if it has the part. Other hosts take turns, and begin elsewhere for each file. */
+  private NodeId replicaToRead(InodeId inode, ReplicaSet part) {
+    List<NodeId> hosts = part.upToDate();
+    return hosts.contains(self)
+        ? self
+        : hosts.get(Math.floorMod(inode.value() + turn, hosts.size()));
+  }
+
+  private Region joined(Layout layout, List<Region> parts) {
+    return parts.size() == 1
+        ? parts.get(0)
+        : new MultipartRegion(new Parts(layout, parts), this::areAllUpgraded);
   }
 
   void changeLayout(InodeId inode, Layout next) {

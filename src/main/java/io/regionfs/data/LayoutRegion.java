@@ -10,6 +10,7 @@ import java.time.Instant;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +28,7 @@ public final class LayoutRegion implements Region {
   private final Object growing = new Object();
   private volatile View view;
   private volatile @Nullable Instant notBefore;
+  private volatile @Nullable BackupReads backupReads;
 
   /** Whether any operation has succeeded. */
   private volatile boolean used;
@@ -112,7 +114,17 @@ public final class LayoutRegion implements Region {
 
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    run(0, 0, region -> region.read(offset, length, staging, sink));
+    BackupReads backups = backupReads;
+    if (backups == null
+        || view.layout.wanted() == 1
+        || !backups.read(offset, length, staging, sink)) {
+      run(0, 0, region -> region.read(offset, length, staging, sink));
+    }
+  }
+
+  @Override
+  public void readsUnder(LongSupplier lease) {
+    backupReads = new BackupReads(inode, regions, lease);
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.RegionStat;
 import java.time.Instant;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -109,6 +110,17 @@ public interface Region extends AutoCloseable {
     @Override
     void close();
   }
+
+  /** In place of the number of a lease. */
+  long NO_LEASE = -1;
+
+  /**
+   * Lets reads go to backups while nobody writes the file.
+   *
+   * @param lease gives a number that stays the same as long as one lease says that no host has the
+   *     file open for writing; otherwise {@link #NO_LEASE}
+   */
+  default void readsUnder(LongSupplier lease) {}
 
   /** Whether a range is known to have memory. Needs no call to another host. */
   default boolean hasMemory(long offset, int length) {

@@ -96,6 +96,23 @@ public interface Regions extends AutoCloseable {
     return layout.home();
   }
 
+  /**
+   * Asks a primary which of its backups have exactly its bytes.
+   *
+   * @return their numbers, by their hosts
+   */
+  default Map<NodeId, Long> equalBackups(InodeId inode, NodeId primary) {
+    return Map.of();
+  }
+
+  /**
+   * Opens such a backup for reading. The result holds nothing that has to be closed. Its reads fail
+   * soon if the host is silent.
+   */
+  default Region readBackup(InodeId inode, NodeId host, long number) {
+    throw new FsException(Errno.EOPNOTSUPP, "backups are not read here");
+  }
+
   /** Size and times from the home, without opening. */
   RegionStat stat(InodeId inode, NodeId home);
 

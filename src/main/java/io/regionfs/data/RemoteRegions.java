@@ -14,6 +14,7 @@ import io.regionfs.proto.BeginPart;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CopyAdopted;
+import io.regionfs.proto.CopyPlace;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
@@ -28,6 +29,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,6 +40,9 @@ import org.jspecify.annotations.Nullable;
 public final class RemoteRegions implements Regions {
 
   private static final long MOVING_PAUSE_MILLIS = 2;
+
+  /** A reader then turns to the primary. */
+  private static final Duration BACKUP_TIMEOUT = Duration.ofMillis(500);
 
   private final Fabric fabric;
   private final Homes homes;
@@ -130,6 +135,23 @@ public final class RemoteRegions implements Regions {
   @MustBeClosed
   public Region openCopy(InodeId inode, NodeId host, long number) {
     return new RemoteRegion(new CallTarget(inode, number, 0), host, false, plainAccess);
+  }
+
+  @Override
+  public Map<NodeId, Long> equalBackups(InodeId inode, NodeId primary) {
+    HomeCall call =
+        HomeCall.newBuilder()
+            .setInode(inode.value())
+            .setEqualBackups(Ping.getDefaultInstance())
+            .build();
+    return ask(primary, call).getWriteLease().getCopiesList().stream()
+        .collect(Collectors.toMap(place -> new NodeId(place.getNode()), CopyPlace::getNumber));
+  }
+
+  @Override
+  public Region readBackup(InodeId inode, NodeId host, long number) {
+    return new RemoteRegion(
+        new CallTarget(inode, number, 0), host, false, plainAccess.givingUpAfter(BACKUP_TIMEOUT));
   }
 
   /** Has another host begin an empty copy of a region whose home is {@code home}. */

@@ -24,6 +24,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Store;
 import io.regionfs.proto.TakeWriteLease;
 import io.regionfs.proto.WriteLeaseEnd;
+import io.regionfs.replication.Backup;
 import io.regionfs.replication.PrimaryReplica;
 import io.regionfs.replication.WriteLeaseHolder;
 import io.regionfs.store.AppendLock;
@@ -36,6 +37,7 @@ import io.regionfs.store.RegionChanges;
 import io.regionfs.store.Staging;
 import io.regionfs.store.Wanted;
 import io.regionfs.verbs.Access;
+import java.util.List;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -154,6 +156,11 @@ final class DataCalls {
                 : primary
                     .writer()
                     .lend(new WriteLeaseHolder.Holder(new NodeId(ask.getNode()), ask.getNumber())));
+      }
+      case EQUAL_BACKUPS -> {
+        PrimaryReplica primary = PrimaryReplica.of(find(call));
+        List<Backup> equal = primary == null ? List.of() : primary.equalBackups();
+        return HomeReplies.writeLease(new WriteLeaseHolder.Grant(equal, false));
       }
       case RETURN_WRITE_LEASE -> {
         PrimaryReplica primary = PrimaryReplica.of(find(call));

@@ -469,6 +469,12 @@ final class OpenInode {
     return removed ? region.lostFailure() : failure;
   }
 
+  /** What this node has cached of the inode is no longer valid. Needs no lock. */
+  void leaseEnded() {
+    accessTime().changed();
+    region.leaseEnded();
+  }
+
   /** Whether the size that stat(2) showed last may be an old one, because the home is lost. */
   boolean isSizeOutdated() {
     return sizeOutdated;

@@ -261,7 +261,7 @@ final class OpenInodes implements AutoCloseable {
   void forget(InodeId id) {
     OpenInode inode = table.get(id);
     if (inode != null) {
-      inode.accessTime().changed();
+      inode.leaseEnded();
     }
   }
 
@@ -298,7 +298,7 @@ final class OpenInodes implements AutoCloseable {
     creations.forEach(Creation::recalledAll);
     for (OpenInode inode : table.values()) {
       inode.privileges().forget();
-      inode.accessTime().changed();
+      inode.leaseEnded();
     }
   }
 

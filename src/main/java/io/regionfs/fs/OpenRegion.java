@@ -14,6 +14,7 @@ import io.regionfs.model.Seal;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -85,6 +86,10 @@ final class OpenRegion {
   private volatile @Nullable BackingFile passed;
 
   private volatile boolean sealPending;
+
+  /** How many leases on the file have ended. */
+  private final AtomicLong leases = new AtomicLong();
+
   private volatile boolean lost;
   private volatile boolean ended;
   private volatile boolean unsettled;
@@ -303,7 +308,20 @@ final class OpenRegion {
     attached(existing);
   }
 
+  /** The lease on the file has ended. Needs no lock. */
+  void leaseEnded() {
+    leases.incrementAndGet();
+  }
+
+  /** As {@link Region#readsUnder}. A lease is counted as ended before the next one begins. */
+  private long leaseWithoutWriters() {
+    long number = leases.get();
+    Attributes file = metadata.leasedAttributes(id);
+    return file != null && !file.atHome() && leases.get() == number ? number : Region.NO_LEASE;
+  }
+
   private void attached(Region region) {
+    region.readsUnder(this::leaseWithoutWriters);
     this.region = region;
     if (notBefore != null) {
       region.noEarlierThan(notBefore);

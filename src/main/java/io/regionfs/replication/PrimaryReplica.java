@@ -125,6 +125,11 @@ public final class PrimaryReplica implements ChangeOrder {
     return copies;
   }
 
+  /** The backups that have exactly the bytes of this region, until somebody changes it. */
+  public List<Backup> equalBackups() {
+    return inOrder(() -> copies.stream().filter(Backup::isFilled).toList());
+  }
+
   void want(int number) {
     wanted = number;
   }

@@ -398,6 +398,11 @@ public final class LentMemory implements Regions {
   }
 
   @Override
+  public Region readBackup(InodeId inode, NodeId host, long number) {
+    return LocalRegion.patient(held.find(inode, number), traffic, ANY_LAYOUT);
+  }
+
+  @Override
   public RegionStat stat(InodeId inode, NodeId home) {
     return find(inode).stat();
   }

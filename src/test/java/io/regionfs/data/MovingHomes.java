@@ -274,6 +274,15 @@ final class MovingHomes implements AutoCloseable {
 
   /** A file that is being written, so that only its home knows its size. */
   static Attributes file(InodeId inode, Layout layout) {
+    return file(inode, layout, 0);
+  }
+
+  /** Tells the service how much memory a file has, until its layout changes. */
+  void settle(InodeId inode, long allocatedBytes) {
+    files.computeIfPresent(inode, (id, now) -> file(id, now.layout(), allocatedBytes));
+  }
+
+  private static Attributes file(InodeId inode, Layout layout, long allocatedBytes) {
     Instant time = Instant.EPOCH;
     return new Attributes(
         inode,
@@ -283,7 +292,7 @@ final class MovingHomes implements AutoCloseable {
         0,
         1,
         0,
-        0,
+        allocatedBytes,
         time,
         time,
         time,
