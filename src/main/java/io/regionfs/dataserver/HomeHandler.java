@@ -252,9 +252,9 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
         || call.hasBeginPart()
         || call.hasDropCopy()
         || call.hasTakeNoFiles()) {
-      replicator.catchUp();
+      replicator.incoming().catchUp();
     } else if (call.getCopy() != 0) {
-      replicator.catchUp(new InodeId(call.getInode()));
+      replicator.incoming().catchUp(new InodeId(call.getInode()));
     }
   }
 

@@ -116,7 +116,7 @@ final class HomeReplies {
 
   static Reply writeLease(WriteLeaseHolder.Grant grant) {
     WriteLease.Builder lease = WriteLease.newBuilder().setExclusive(grant.exclusive());
-    for (Backup copy : grant.copies()) {
+    for (Backup copy : grant.backups()) {
       lease.addCopiesBuilder().setNode(copy.host().value()).setNumber(copy.number());
     }
     return reply(HomeReply.newBuilder().setWriteLease(lease));
@@ -208,12 +208,12 @@ final class HomeReplies {
             .setGeneration(generation);
     PrimaryReplica copied = PrimaryReplica.of(region);
     if (copied != null) {
-      for (Backup copy : copied.copies()) {
+      for (Backup copy : copied.backups()) {
         report
             .addCopiesBuilder()
             .setNode(copy.host().value())
             .setComplete(copy.isFilled())
-            .setCopied(copy.copied());
+            .setCopied(copy.synced());
       }
     }
     return reply(HomeReply.newBuilder().setReport(report));

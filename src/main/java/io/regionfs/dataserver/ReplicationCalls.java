@@ -38,14 +38,19 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
     switch (call.getCallCase()) {
       case KEEP_COPIES -> replication.get().keep(inode, call.getKeepCopies());
       case MAKE_COPY ->
-          replication.get().makeBackup(inode, call.getCopy(), new NodeId(call.getMakeCopy()));
-      case BEGIN_PART -> replication.get().beginPart(inode, call.getCopy(), call.getBeginPart());
+          replication
+              .get()
+              .incoming()
+              .makeBackup(inode, call.getCopy(), new NodeId(call.getMakeCopy()));
+      case BEGIN_PART ->
+          replication.get().incoming().beginPart(inode, call.getCopy(), call.getBeginPart());
       case ADOPT_COPY -> {
         AdoptCopy ask = call.getAdoptCopy();
         OffsetChecks.checkSize(ask.getSize());
         return HomeReplies.adopted(
             replication
                 .get()
+                .incoming()
                 .adoptBackup(inode, call.getCopy(), new NodeId(ask.getHome()), ask.getSize()));
       }
       case RENUMBER_COPY ->
@@ -58,7 +63,9 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
           replication.get().lostAt(new NodeId(call.getSender()), inodes(call.getReportLost()));
       case REPLACE_LOST -> memory.replaceLost(inode, NodeId.NONE);
       case JOURNAL -> {
-        return Reply.newBuilder().setHome(replication.get().journal(call.getJournal())).build();
+        return Reply.newBuilder()
+            .setHome(replication.get().incoming().journal(call.getJournal()))
+            .build();
       }
       case HAND_OVER -> {
         return Reply.newBuilder()
@@ -80,13 +87,13 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
     NodeId sender = new NodeId(call.getSender());
     for (InodeId inode : inodes(call.getFindMissing())) {
       if (memory.heldCopies().has(inode)) {
-        replication.get().expectedAsPrimary(inode);
+        replication.get().incoming().expectedAsPrimary(inode);
       }
       if (!memory.hasBytesOf(inode)) {
         if (!(call.getMaybeUnwritten() && memory.wasNeverWritten(inode))) {
           missing.add(inode.value());
         }
-      } else if (!sender.equals(NodeId.NONE) && !replication.get().mayUseCopyAt(sender, inode)) {
+      } else if (!sender.equals(NodeId.NONE) && !replication.get().mayUseBackupAt(sender, inode)) {
         unusedCopies.add(inode.value());
       }
     }

@@ -11,11 +11,11 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A copy of a region at another host, as the region's home knows it. Changes while the home holds
- * the order of changes.
+ * A backup of a region at another host, as the region's primary knows it. Changes while the primary
+ * holds the order of changes.
  *
- * <p>A copy <em>counts</em> if the metadata service knows that it has everything. Only then may it
- * replace the home.
+ * <p>A backup is <em>in sync</em> if the metadata service knows that it has everything. Only then
+ * may it replace the primary.
  */
 public final class Backup {
   /** A backup gets memory for this many bytes in one call. */
@@ -25,12 +25,12 @@ public final class Backup {
   private final long number;
   private final Region region;
   private final long stripeBytes;
-  private volatile boolean counts;
+  private volatile boolean inSync;
   private volatile boolean filled;
-  private volatile long copied;
+  private volatile long synced;
   private volatile boolean doubted;
 
-  /** The size when copying began. Later changes have reached the backup by themselves. */
+  /** The size when the resync began. Later changes have reached the backup by themselves. */
   private long goal;
 
   /** How far the backup has got memory ahead of the copied bytes. */
@@ -45,7 +45,7 @@ public final class Backup {
   private volatile @Nullable FsException failure;
 
   /**
-   * @param number tells the copy from others of the same region at the same host
+   * @param number tells the backup from others of the same region at the same host
    * @param stripeBytes as in the layout. No memory is asked for ahead in the stripes of other parts
    */
   Backup(NodeId host, long number, Region region, long stripeBytes) {
@@ -68,21 +68,21 @@ public final class Backup {
     return region;
   }
 
-  boolean counts() {
-    return counts;
+  boolean isInSync() {
+    return inSync;
   }
 
   /**
-   * Whether nothing has to be copied to it but new changes. If the copy counts all the same, it may
-   * only differ where a host was writing when it failed.
+   * Whether nothing has to be copied to it but new changes. If the backup is in sync all the same,
+   * it may only differ where a host was writing when it failed.
    */
   public boolean isFilled() {
     return filled && !doubted;
   }
 
   /**
-   * Its host has ended, or says that it has lost the copy. The copy is not filled until the home
-   * has reached it again. Needs no order of changes.
+   * Its host has ended, or says that it has lost the backup. The backup is not filled until the
+   * primary has reached it again. Needs no order of changes.
    */
   void doubt() {
     doubted = true;
@@ -92,20 +92,20 @@ public final class Backup {
     return doubted;
   }
 
-  /** How far copying has come, in bytes. */
-  public long copied() {
-    return copied;
+  /** How far the resync has come, in bytes. */
+  public long synced() {
+    return synced;
   }
 
-  public void copied(long bytes) {
-    copied = bytes;
+  public void synced(long bytes) {
+    synced = bytes;
   }
 
   long goal() {
     return goal;
   }
 
-  void beginCopying(long size) {
+  void beginResync(long size) {
     goal = size;
     allocatedTo = 0;
     allocatingFrom = 0;
@@ -161,29 +161,32 @@ public final class Backup {
     failure = why;
   }
 
-  /** The copy has everything. */
+  /** The backup has everything. */
   void complete(long bytes) {
-    copied = bytes;
+    synced = bytes;
     filled = true;
     doubted = false;
-    counts = true;
+    inSync = true;
   }
 
-  /** The copy counted for a former home. It may differ where that was writing when it ended. */
+  /**
+   * The backup was in sync for a former primary. It may differ where that was writing when it
+   * ended.
+   */
   void inherit() {
-    counts = true;
+    inSync = true;
   }
 
   /** All bytes have to be copied again. */
   void refill() {
-    copied = 0;
+    synced = 0;
     filled = false;
   }
 
-  /** The same copy, with the number that it has now. */
+  /** The same backup, with the number that it has now. */
   Backup as(long now, Region reached) {
     Backup other = new Backup(host, now, reached, stripeBytes);
-    other.counts = counts;
+    other.inSync = inSync;
     return other;
   }
 }

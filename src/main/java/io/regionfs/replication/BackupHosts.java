@@ -21,7 +21,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 
-/** What the copies of all regions of this home share: the way to other hosts, and buffers. */
+/** What the backups of all regions of this host share: the way to other hosts, and buffers. */
 final class BackupHosts implements AutoCloseable {
   static final int BUFFER_BYTES = 1 << 20;
   static final int INODES_PER_CALL = 2_000;
@@ -35,7 +35,7 @@ final class BackupHosts implements AutoCloseable {
   private final ExecutorService allocations =
       Executors.newCachedThreadPool(DaemonThreads.numbered("copy-memory"));
 
-  /** Regions that may have fewer copies than they should. */
+  /** Regions that may have fewer backups than they should. */
   private final Set<InodeId> incomplete = ConcurrentHashMap.newKeySet();
 
   private final Set<NodeId> used = ConcurrentHashMap.newKeySet();
@@ -69,8 +69,8 @@ final class BackupHosts implements AutoCloseable {
     }
   }
 
-  /** Begins an empty copy at another host. */
-  @SuppressWarnings("MustBeClosedChecker") // closed when the copy is given up
+  /** Begins an empty backup at another host. */
+  @SuppressWarnings("MustBeClosedChecker") // closed when the backup is given up
   Backup make(InodeId inode, NodeId host, long stripeBytes) {
     long number = newNumber();
     others.makeCopy(inode, host, number, homes.self());
@@ -78,28 +78,28 @@ final class BackupHosts implements AutoCloseable {
     return new Backup(host, number, others.openCopy(inode, host, number), stripeBytes);
   }
 
-  /** A copy of a former home, and what its host says about it. */
-  record Adopted(Backup copy, CopyAdopted state) {}
+  /** A backup of a former primary, and what its host says about it. */
+  record Adopted(Backup backup, CopyAdopted state) {}
 
-  /** Takes over the copy of a former home. Nobody but this home can change it then. */
-  @SuppressWarnings("MustBeClosedChecker") // closed when the copy is given up
+  /** Takes over the backup of a former primary. Nobody but this primary can change it then. */
+  @SuppressWarnings("MustBeClosedChecker") // closed when the backup is given up
   Adopted adopt(InodeId inode, NodeId host, long size, long stripeBytes) {
     long number = newNumber();
     AdoptCopy ask = AdoptCopy.newBuilder().setHome(homes.self().value()).setSize(size).build();
     CopyAdopted state = others.adoptCopy(inode, host, number, ask);
-    Backup copy = new Backup(host, number, others.openCopy(inode, host, number), stripeBytes);
-    copy.inherit();
+    Backup backup = new Backup(host, number, others.openCopy(inode, host, number), stripeBytes);
+    backup.inherit();
     used.add(host);
-    return new Adopted(copy, state);
+    return new Adopted(backup, state);
   }
 
-  /** Gives a copy another number. Nobody but this home can change it then. */
-  @SuppressWarnings("MustBeClosedChecker") // closed when the copy is given up
-  Backup renumber(InodeId inode, Backup copy) {
+  /** Gives a backup another number. Nobody but this primary can change it then. */
+  @SuppressWarnings("MustBeClosedChecker") // closed when the backup is given up
+  Backup renumber(InodeId inode, Backup backup) {
     long number = newNumber();
-    others.renumberCopy(inode, copy.host(), copy.number(), number);
-    copy.region().close();
-    return copy.as(number, others.openCopy(inode, copy.host(), number));
+    others.renumberCopy(inode, backup.host(), backup.number(), number);
+    backup.region().close();
+    return backup.as(number, others.openCopy(inode, backup.host(), number));
   }
 
   /** A host has a backup that was not made by {@link #make}. */
@@ -112,8 +112,8 @@ final class BackupHosts implements AutoCloseable {
   }
 
   /** As {@link RemoteRegions#findMissing}. */
-  HomeReply findMissing(List<InodeId> inodes, NodeId home) {
-    return others.findMissing(inodes, home, homes.self());
+  HomeReply findMissing(List<InodeId> inodes, NodeId primary) {
+    return others.findMissing(inodes, primary, homes.self());
   }
 
   /** Tells a host, if it is alive, that this one has lost its bytes of these files. */
@@ -124,14 +124,14 @@ final class BackupHosts implements AutoCloseable {
     }
   }
 
-  /** The hosts that have got copies of this home and have ended since the last call. */
+  /** The hosts that have got backups of this primary and have ended since the last call. */
   List<NodeId> newlyEnded() {
     List<NodeId> ended = used.stream().filter(host -> !homes.isAlive(host)).toList();
     ended.forEach(used::remove);
     return ended;
   }
 
-  /** Ends a write lease. Returns whether each write under it has reached all copies. */
+  /** Ends a write lease. Returns whether each write under it has reached all backups. */
   boolean recall(InodeId inode, WriteLeaseHolder.Holder holder) {
     return others.recallWriteLease(inode, holder.host(), holder.lease());
   }

@@ -31,14 +31,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes this host the home of regions of which it has copies: when their home has ended, has lost
- * its memory, or hands them over, and when they are of a new part. Drops copies that nobody needs.
+ * Makes this host the primary of regions of which it has backups: when their primary has ended, has
+ * lost its memory, or hands them over, and when they are of a new part. Drops backups that nobody
+ * needs.
  */
 final class Failover {
   private static final Logger LOG = LoggerFactory.getLogger(Failover.class);
 
   /**
-   * How often homes are asked whether they still have the regions of which this host has copies.
+   * How often primaries are asked whether they still have the regions of which this host has
+   * backups.
    */
   private static final long ASKED_NANOS = TimeUnit.SECONDS.toNanos(5);
 
@@ -56,16 +58,16 @@ final class Failover {
 
   private final RepairWorkers fanOut;
 
-  /** One is held while this host finds out whose a region is, and may become its home. */
+  /** One is held while this host finds out whose a region is, and may become its primary. */
   private final Object[] locks = Stream.generate(Object::new).limit(LOCKS).toArray();
 
-  /** Regions that their home is handing over. The thread of the move finds out how it went. */
+  /** Regions that their primary is handing over. The thread of the move finds out how it went. */
   private final Set<InodeId> moving = ConcurrentHashMap.newKeySet();
 
-  /** Regions for whose home another host takes this one. */
+  /** Regions for whose primary another host takes this one. */
   private final Set<InodeId> expected = ConcurrentHashMap.newKeySet();
 
-  /** Used only by the thread that calls {@link #askHomes}. */
+  /** Used only by the thread that calls {@link #askPrimaries}. */
   private long asked = System.nanoTime();
 
   private final AtomicBoolean urgent = new AtomicBoolean();
@@ -84,20 +86,20 @@ final class Failover {
     return locks[Math.floorMod(inode.value(), LOCKS)];
   }
 
-  /** Replaces homes that have ended, and finds the homes that are not known. */
+  /** Replaces primaries that have ended, and finds the primaries that are not known. */
   void replaceEnded() {
     Map<NodeId, Boolean> alive = new HashMap<>();
-    List<Map.Entry<InodeId, Held>> homeless = new ArrayList<>();
+    List<Map.Entry<InodeId, Held>> orphans = new ArrayList<>();
     held.all()
         .forEach(
-            (inode, copy) -> {
-              if (copy.home().equals(NodeId.NONE)
+            (inode, backup) -> {
+              if (backup.home().equals(NodeId.NONE)
                   || held.isReplacingHome(inode)
-                  || !alive.computeIfAbsent(copy.home(), homes::isAlive)) {
-                homeless.add(Map.entry(inode, copy));
+                  || !alive.computeIfAbsent(backup.home(), homes::isAlive)) {
+                orphans.add(Map.entry(inode, backup));
               }
             });
-    fanOut.forEach(homeless, one -> replaceHome(one.getKey(), one.getValue(), false));
+    fanOut.forEach(orphans, one -> replacePrimary(one.getKey(), one.getValue(), false));
     for (InodeId inode : List.copyOf(expected)) {
       expected.remove(inode);
       logged(() -> checkExpected(inode));
@@ -105,46 +107,49 @@ final class Failover {
   }
 
   /**
-   * Another host takes this one for the home of a region of which it has a copy. That is right if a
-   * request of a former process has reached the service late.
+   * Another host takes this one for the primary of a region of which it has a backup. That is right
+   * if a request of a former process has reached the service late.
    */
   void expect(InodeId inode) {
     expected.add(inode);
   }
 
   private void checkExpected(InodeId inode) {
-    Held copy = held.all().get(inode);
-    if (copy != null && steps.isPrimaryIn(homes.attributes(inode).layout())) {
-      boolean unused = held.replacesHome(inode, copy);
+    Held backup = held.all().get(inode);
+    if (backup != null && steps.isPrimaryIn(homes.attributes(inode).layout())) {
+      boolean unused = held.replacesHome(inode, backup);
     }
   }
 
-  /** A home says that it has lost regions of which this host has copies. */
+  /** A primary says that it has lost regions of which this host has backups. */
   void askSoon() {
     urgent.set(true);
   }
 
   /**
-   * Asks the homes of all copies here, if it is time to. A home may have started again without its
-   * memory before this host could replace it. It may also have given up a copy while this host did
-   * not answer.
+   * Asks the primaries of all backups here, if it is time to. A primary may have started again
+   * without its memory before this host could replace it. It may also have given up a backup while
+   * this host did not answer.
    */
-  void askHomes() {
+  void askPrimaries() {
     if (homes.lease() < 0
         || (!urgent.getAndSet(false) && System.nanoTime() - asked < ASKED_NANOS)) {
       return;
     }
     Map<InodeId, Held> seen = Map.copyOf(held.all());
-    Map<NodeId, List<InodeId>> byHome = new HashMap<>();
+    Map<NodeId, List<InodeId>> byPrimary = new HashMap<>();
     seen.forEach(
-        (inode, copy) -> byHome.computeIfAbsent(copy.home(), home -> new ArrayList<>()).add(inode));
-    byHome.remove(NodeId.NONE);
-    byHome.forEach(
-        (home, inodes) -> {
-          for (int from = 0; from < inodes.size() && homes.isAlive(home); from += INODES_PER_CALL) {
+        (inode, backup) ->
+            byPrimary.computeIfAbsent(backup.home(), primary -> new ArrayList<>()).add(inode));
+    byPrimary.remove(NodeId.NONE);
+    byPrimary.forEach(
+        (primary, inodes) -> {
+          for (int from = 0;
+              from < inodes.size() && homes.isAlive(primary);
+              from += INODES_PER_CALL) {
             List<InodeId> some =
                 inodes.subList(from, Math.min(from + INODES_PER_CALL, inodes.size()));
-            logged(() -> ask(home, some, seen));
+            logged(() -> ask(primary, some, seen));
           }
         });
     asked = System.nanoTime();
@@ -153,9 +158,9 @@ final class Failover {
   /** As {@link io.regionfs.data.Regions#replaceLost}. */
   void replaceLost(InodeId inode) {
     settlePending(inode);
-    Held copy = held.all().get(inode);
-    if (copy != null && !copy.home().equals(NodeId.NONE)) {
-      ask(copy.home(), List.of(inode), Map.of(inode, copy));
+    Held backup = held.all().get(inode);
+    if (backup != null && !backup.home().equals(NodeId.NONE)) {
+      ask(backup.home(), List.of(inode), Map.of(inode, backup));
     }
   }
 
@@ -165,9 +170,9 @@ final class Failover {
    * @throws FsException EBUSY if its writer may still add it to the layout
    */
   void settlePending(InodeId inode) {
-    Held copy = held.all().get(inode);
-    if (copy != null && copy.pendingVersion() != 0) {
-      replaceHome(inode, copy, false);
+    Held backup = held.all().get(inode);
+    if (backup != null && backup.pendingVersion() != 0) {
+      replacePrimary(inode, backup, false);
     }
   }
 
@@ -184,13 +189,13 @@ final class Failover {
   }
 
   /**
-   * @param seen the copies as they were before the question
+   * @param seen the backups as they were before the question
    */
-  private void ask(NodeId home, List<InodeId> inodes, Map<InodeId, Held> seen) {
-    HomeReply reply = hosts.findMissing(inodes, home);
+  private void ask(NodeId primary, List<InodeId> inodes, Map<InodeId, Held> seen) {
+    HomeReply reply = hosts.findMissing(inodes, primary);
     fanOut.forEach(
         among(seen, reply.getMissing().getInodesList()),
-        one -> replaceHome(one.getKey(), one.getValue(), true));
+        one -> replacePrimary(one.getKey(), one.getValue(), true));
     fanOut.forEach(
         among(seen, reply.getUnusedCopiesList()),
         one -> dropUnlisted(one.getKey(), one.getValue()));
@@ -204,13 +209,13 @@ final class Failover {
         .toList();
   }
 
-  /** Drops a copy that its home does not use, unless the service still lists it. */
-  private void dropUnlisted(InodeId inode, Held copy) {
+  /** Drops a backup that its primary does not use, unless the service still lists it. */
+  private void dropUnlisted(InodeId inode, Held backup) {
     synchronized (lockOf(inode)) {
-      if (copy.equals(held.all().get(inode))
+      if (backup.equals(held.all().get(inode))
           && !held.isReplacingHome(inode)
-          && !replicator.isHeldBack(inode, copy.number())) {
-        findHome(inode, copy, homes::attributes, null);
+          && !replicator.incoming().isHeldBack(inode, backup.number())) {
+        findRole(inode, backup, homes::attributes, null);
       }
     }
   }
@@ -223,10 +228,10 @@ final class Failover {
    * @throws FsException if this host is not the primary
    */
   void takeOver(InodeId inode, Supplier<RegionStat> promote) {
-    Held copy;
+    Held backup;
     synchronized (lockOf(inode)) {
-      copy = held.all().get(inode);
-      if (copy == null || !held.replacesHome(inode, copy) || !moving.add(inode)) {
+      backup = held.all().get(inode);
+      if (backup == null || !held.replacesHome(inode, backup) || !moving.add(inode)) {
         throw new FsException(Errno.ESTALE, "the new home has lost its copy: try again");
       }
     }
@@ -239,7 +244,7 @@ final class Failover {
       } catch (FsException e) {
         failure = e;
       }
-      if (!findHome(inode, copy, stat == null ? steps::fence : homes::attributes, stat)) {
+      if (!findRole(inode, backup, stat == null ? steps::fence : homes::attributes, stat)) {
         throw failure;
       }
     } finally {
@@ -248,14 +253,14 @@ final class Failover {
   }
 
   /**
-   * Finds out what has become of the region, and returns whether this host is its home.
+   * Finds out what has become of the region, and returns whether this host is its primary.
    *
    * @param ask the metadata service for the file's attributes
    * @param handedOver as in {@link #promote}
    */
-  private boolean findHome(
+  private boolean findRole(
       InodeId inode,
-      Held copy,
+      Held backup,
       Function<InodeId, Attributes> ask,
       @Nullable RegionStat handedOver) {
     Attributes file;
@@ -263,16 +268,16 @@ final class Failover {
       file = ask.apply(inode);
     } catch (FsException e) {
       if (e.errno() == Errno.ENOENT) {
-        held.drop(inode, copy);
+        held.drop(inode, backup);
       }
       throw e;
     }
     switch (file.layout().roleOf(homes.self())) {
       case PRIMARY -> {
-        return promote(file, copy, handedOver);
+        return promote(file, backup, handedOver);
       }
-      case IN_SYNC -> held.belongsTo(inode, copy, steps.ownPart(file.layout()).primary());
-      case SYNCING, NONE -> held.drop(inode, copy);
+      case IN_SYNC -> held.belongsTo(inode, backup, steps.ownPart(file.layout()).primary());
+      case SYNCING, NONE -> held.drop(inode, backup);
     }
     return false;
   }
@@ -284,9 +289,9 @@ final class Failover {
    *     changes; null: it may have ended in the middle of one
    * @return false if the backup is not what it was
    */
-  private boolean promote(Attributes file, Held copy, @Nullable RegionStat handedOver) {
-    replicator.catchUp(file.inode());
-    LentRegion region = memory.promote(file.inode(), copy);
+  private boolean promote(Attributes file, Held backup, @Nullable RegionStat handedOver) {
+    replicator.incoming().catchUp(file.inode());
+    LentRegion region = memory.promote(file.inode(), backup);
     if (region == null) {
       return false;
     }
@@ -301,45 +306,45 @@ final class Failover {
   }
 
   /**
-   * Tries to become the home of a region, or finds out first whose it is if that is not known.
+   * Tries to become the primary of a region, or finds out first whose it is if that is not known.
    *
-   * @param lost the home is alive, and does not have the region
+   * @param lost the primary is alive, and does not have the region
    */
-  private void replaceHome(InodeId inode, Held copy, boolean lost) {
+  private void replacePrimary(InodeId inode, Held backup, boolean lost) {
     synchronized (lockOf(inode)) {
-      if (moving.contains(inode) || !copy.equals(held.all().get(inode))) {
+      if (moving.contains(inode) || !backup.equals(held.all().get(inode))) {
         return;
       }
-      if (copy.pendingVersion() != 0) {
-        if (findHome(inode, copy, id -> afterWriterOf(copy, id), null)) {
+      if (backup.pendingVersion() != 0) {
+        if (findRole(inode, backup, id -> afterWriterOf(backup, id), null)) {
           memory.reportUse(memory.find(inode)); // before the former hosts free these bytes
         }
       } else if (held.isReplacingHome(inode)) {
-        findHome(inode, copy, steps::fence, null); // an answer was lost
-      } else if (replicator.isHeldBack(inode, copy.number())) {
+        findRole(inode, backup, steps::fence, null); // an answer was lost
+      } else if (replicator.incoming().isHeldBack(inode, backup.number())) {
         LOG.trace("the journal that made the backup of region {} is still here", inode);
-      } else if (copy.home().equals(NodeId.NONE)) {
-        findHome(inode, copy, homes::attributes, null);
-      } else if (held.replacesHome(inode, copy)) {
-        replace(inode, copy, lost);
+      } else if (backup.home().equals(NodeId.NONE)) {
+        findRole(inode, backup, homes::attributes, null);
+      } else if (held.replacesHome(inode, backup)) {
+        replace(inode, backup, lost);
       }
     }
   }
 
-  private void replace(InodeId inode, Held copy, boolean lost) {
+  private void replace(InodeId inode, Held backup, boolean lost) {
     Attributes file;
     try {
-      file = steps.failOver(inode, copy.home(), lost);
+      file = steps.failOver(inode, backup.home(), lost);
     } catch (FsException e) {
       switch (e.errno()) {
-        // This host is the home if the answer to an earlier request was lost.
-        case ESTALE, ENOENT -> findHome(inode, copy, steps::fence, null);
+        // This host is the primary if the answer to an earlier request was lost.
+        case ESTALE, ENOENT -> findRole(inode, backup, steps::fence, null);
         case EBUSY, ENXIO -> held.replacesNoHome(inode);
         default -> LOG.debug("whose region {} is will be known soon", inode);
       }
       throw e;
     }
-    LOG.info("this host has replaced node {} as the home of region {}", copy.home(), inode);
-    promote(file, copy, null);
+    LOG.info("this host has replaced node {} as the home of region {}", backup.home(), inode);
+    promote(file, backup, null);
   }
 }

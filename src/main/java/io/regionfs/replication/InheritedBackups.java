@@ -14,13 +14,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The copies that counted when this process became the home of a region. They go on counting, so
- * the home adopts them before its first change.
+ * The backups that were in sync when this process became the primary of a region. They stay in
+ * sync, so the primary adopts them before its first change.
  */
 final class InheritedBackups {
   private static final Logger LOG = LoggerFactory.getLogger(InheritedBackups.class);
 
-  /** More than one write adds. A copy that lacks more was being truncated, and is given up. */
+  /** More than one write adds. A backup that lacks more was being truncated, and is given up. */
   private static final long MOST_LACKING_BYTES = 16 << 20;
 
   private final InodeId inode;
@@ -39,7 +39,7 @@ final class InheritedBackups {
   }
 
   /**
-   * @param areEqual whether the former home is known to have stopped between two changes
+   * @param areEqual whether the former primary is known to have stopped between two changes
    */
   void add(Layout layout, boolean areEqual) {
     equal = areEqual;
@@ -52,8 +52,8 @@ final class InheritedBackups {
   }
 
   /**
-   * Adopts all copies that can be reached. The caller holds the order of changes, and then tells
-   * the metadata service which copies count.
+   * Adopts all backups that can be reached. The caller holds the order of changes, and then tells
+   * the metadata service which backups are in sync.
    */
   void adopt() {
     while (!waiting.isEmpty()) {
@@ -72,33 +72,33 @@ final class InheritedBackups {
   private void adopt(NodeId host) {
     long size = region.slot().size();
     BackupHosts.Adopted adopted = hosts.adopt(inode, host, size, stripeBytes);
-    Backup copy = adopted.copy();
+    Backup backup = adopted.backup();
     KnownAppends appends = region.changes().appends();
     adopted.state().getAppendsList().forEach(one -> appends.add(one.getId(), one.getOffset()));
     boolean usable = false;
     try {
       if (equal) {
-        copy.complete(size);
+        backup.complete(size);
       }
-      usable = equal || catchUp(copy, adopted.state().getSize());
+      usable = equal || catchUp(backup, adopted.state().getSize());
     } finally {
       if (usable) {
-        primary.copies().add(copy);
+        primary.backups().add(backup);
       } else {
-        primary.giveUp(List.of(copy));
+        primary.giveUp(List.of(backup));
       }
     }
   }
 
-  /** Gives a copy what it is known to lack. All other bytes follow in the background. */
-  private boolean catchUp(Backup copy, long itsSize) {
+  /** Gives a backup what it is known to lack. All other bytes follow in the background. */
+  private boolean catchUp(Backup backup, long itsSize) {
     long size = region.slot().size();
     if (size - itsSize > MOST_LACKING_BYTES) {
       return false;
     }
     long range = region.slot().writtenRange();
-    primary.resync().send(copy.region(), itsSize, size);
-    primary.resync().send(copy.region(), Slot.writtenFrom(range), Slot.writtenTo(range));
+    primary.resync().send(backup.region(), itsSize, size);
+    primary.resync().send(backup.region(), Slot.writtenFrom(range), Slot.writtenTo(range));
     return true;
   }
 }

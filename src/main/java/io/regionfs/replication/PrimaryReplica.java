@@ -30,19 +30,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A region at its home, with copies at other hosts. One thread at a time changes it, first at the
- * copies and then here. So whatever anybody has read here, each copy has too, and all copies get
- * the changes in the same order.
+ * A region at its primary, with backups at other hosts. One thread at a time changes it, first at
+ * the backups and then here. So whatever anybody has read here, each backup has too, and all
+ * backups get the changes in the same order.
  *
- * <p>A copy <em>counts</em> if the metadata service knows that it has everything. Only then may it
- * replace this home. If a copy cannot be changed, the service hears that it does not count any more
- * before the change is acknowledged.
+ * <p>A backup is <em>in sync</em> if the metadata service knows that it has everything. Only then
+ * may it replace this primary. If a backup cannot be changed, the service hears that it is not in
+ * sync any more before the change is acknowledged.
  */
 public final class PrimaryReplica implements ChangeOrder {
   private static final Logger LOG = LoggerFactory.getLogger(PrimaryReplica.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
 
-  /** Nobody uses a region with this lease before {@link #isStillHome} has asked the service. */
+  /** Nobody uses a region with this lease before {@link #isStillPrimary} has asked the service. */
   static final long UNKNOWN_LEASE = Long.MIN_VALUE;
 
   private final InodeId inode;
@@ -55,21 +55,21 @@ public final class PrimaryReplica implements ChangeOrder {
   private final InheritedBackups inherited;
 
   /**
-   * Their hosts keep them until the service knows that they do not count. Guarded by {@link
+   * Their hosts keep them until the service knows that they are not in sync. Guarded by {@link
    * #order}.
    */
   private final List<Backup> givenUp = new ArrayList<>();
 
   /** Changes while {@link #order} is held. */
-  private final List<Backup> copies = new CopyOnWriteArrayList<>();
+  private final List<Backup> backups = new CopyOnWriteArrayList<>();
 
-  /** Whether the metadata service knows which copies count. Guarded by {@link #order}. */
+  /** Whether the metadata service knows which backups are in sync. Guarded by {@link #order}. */
   private boolean told;
 
-  /** Whether the metadata service has ever heard of copies, so that it knows the file. */
+  /** Whether the metadata service has ever heard of backups, so that it knows the file. */
   private volatile boolean everTold;
 
-  /** As {@link FileHomes#lease}, when this host was known to be the home. */
+  /** As {@link FileHomes#lease}, when this host was known to be the primary. */
   private volatile long lease;
 
   private volatile int wanted;
@@ -102,7 +102,7 @@ public final class PrimaryReplica implements ChangeOrder {
       backup.complete(0);
       hosts.uses(backup.host());
     }
-    copies.addAll(backups);
+    this.backups.addAll(backups);
     told = true;
     everTold = true;
   }
@@ -111,23 +111,23 @@ public final class PrimaryReplica implements ChangeOrder {
     return region;
   }
 
-  /** Another host that writes to the region and its copies itself. */
+  /** Another host that writes to the region and its backups itself. */
   public WriteLeaseHolder writer() {
     return writer;
   }
 
-  /** Makes the copies. */
+  /** Makes the backups. */
   Resync resync() {
     return resync;
   }
 
-  public List<Backup> copies() {
-    return copies;
+  public List<Backup> backups() {
+    return backups;
   }
 
   /** The backups that have exactly the bytes of this region, until somebody changes it. */
   public List<Backup> equalBackups() {
-    return inOrder(() -> copies.stream().filter(Backup::isFilled).toList());
+    return inOrder(() -> backups.stream().filter(Backup::isFilled).toList());
   }
 
   void want(int number) {
@@ -167,35 +167,35 @@ public final class PrimaryReplica implements ChangeOrder {
 
   boolean isComplete() {
     return inherited.areAdopted()
-        && copies.size() == wanted - 1
-        && copies.stream().allMatch(Backup::isFilled);
+        && backups.size() == wanted - 1
+        && backups.stream().allMatch(Backup::isFilled);
   }
 
-  /** As {@link Backup#doubt}, if the host has a copy. */
-  void doubtCopyAt(NodeId host) {
-    for (Backup copy : copies) {
-      if (copy.host().equals(host)) {
-        copy.doubt();
+  /** As {@link Backup#doubt}, if the host has a backup. */
+  void doubtBackupAt(NodeId host) {
+    for (Backup backup : backups) {
+      if (backup.host().equals(host)) {
+        backup.doubt();
         hosts.incomplete(inode);
       }
     }
   }
 
-  /** False only if a copy that the host has now will never count. Does not wait. */
-  boolean mayUseCopyAt(NodeId host) {
-    if (copies.stream().anyMatch(copy -> copy.host().equals(host)) || !order.tryLock()) {
+  /** False only if a backup that the host has now will never be in sync. Does not wait. */
+  boolean mayUseBackupAt(NodeId host) {
+    if (backups.stream().anyMatch(backup -> backup.host().equals(host)) || !order.tryLock()) {
       return true;
     }
     try {
       return !inherited.areAdopted()
           || !told
-          || copies.stream().anyMatch(copy -> copy.host().equals(host));
+          || backups.stream().anyMatch(backup -> backup.host().equals(host));
     } finally {
       order.unlock();
     }
   }
 
-  // ---- being the home
+  // ---- being the primary
 
   @Override
   public void requireHome() {
@@ -210,11 +210,11 @@ public final class PrimaryReplica implements ChangeOrder {
   }
 
   /**
-   * Asks the metadata service whether this host is still the home, if its lease has run out.
+   * Asks the metadata service whether this host is still the primary, if its lease has run out.
    *
    * @return false if another host is
    */
-  boolean isStillHome() {
+  boolean isStillPrimary() {
     long now = hosts.homes().lease();
     if (now < 0) {
       region.withdraw(); // other hosts may not read here either
@@ -240,16 +240,16 @@ public final class PrimaryReplica implements ChangeOrder {
 
   /** A file that was salvaged from a refused journal has lost its backups from its layout. */
   private void doubtUnlisted(ReplicaSet listed) {
-    for (Backup copy : copies) {
-      if (copy.counts() && !listed.inSync().contains(copy.host())) {
-        doubtCopyAt(copy.host());
+    for (Backup backup : backups) {
+      if (backup.isInSync() && !listed.inSync().contains(backup.host())) {
+        doubtBackupAt(backup.host());
       }
     }
   }
 
   // ---- the order of changes. Methods from here on need it, unless they take it.
 
-  /** Carries out a change that this home makes itself. No other host has a write lease then. */
+  /** Carries out a change that this primary makes itself. No other host has a write lease then. */
   <T> T inOrder(Supplier<T> change) {
     return ordered(
         () -> {
@@ -291,15 +291,15 @@ public final class PrimaryReplica implements ChangeOrder {
             });
   }
 
-  /** Tells the metadata service which copies count, if it does not know. */
+  /** Tells the metadata service which backups are in sync, if it does not know. */
   void tell() {
     if (!told) {
       hosts
           .steps()
           .setBackups(
               inode,
-              copies.stream().filter(Backup::counts).map(Backup::host).toList(),
-              copies.stream().map(Backup::host).toList());
+              backups.stream().filter(Backup::isInSync).map(Backup::host).toList(),
+              backups.stream().map(Backup::host).toList());
       told = true;
       everTold = true;
     }
@@ -307,31 +307,31 @@ public final class PrimaryReplica implements ChangeOrder {
   }
 
   private void dropGivenUp() {
-    givenUp.forEach(copy -> hosts.dropLater(inode, copy.host(), copy.number()));
+    givenUp.forEach(backup -> hosts.dropLater(inode, backup.host(), backup.number()));
     givenUp.clear();
   }
 
-  /** Does something with each copy, and gives up those with which it fails. */
-  void atCopies(Consumer<Region> change) {
-    at(copies, change);
+  /** Does something with each backup, and gives up those with which it fails. */
+  void atBackups(Consumer<Region> change) {
+    at(backups, change);
   }
 
   void at(List<Backup> some, Consumer<Region> change) {
-    orGiveUp(some, copy -> change.accept(copy.region()));
+    orGiveUp(some, backup -> change.accept(backup.region()));
   }
 
-  /** Reaches each copy in another way. Gives up those with which that fails. */
-  void replaceCopies(UnaryOperator<Backup> change) {
-    orGiveUp(copies, copy -> copies.set(copies.indexOf(copy), change.apply(copy)));
+  /** Reaches each backup in another way. Gives up those with which that fails. */
+  void replaceBackups(UnaryOperator<Backup> change) {
+    orGiveUp(backups, backup -> backups.set(backups.indexOf(backup), change.apply(backup)));
   }
 
   private void orGiveUp(List<Backup> some, Consumer<Backup> action) {
     boolean failed = false;
-    for (Backup copy : some) {
+    for (Backup backup : some) {
       try {
-        Uninterrupted.run(() -> action.accept(copy));
+        Uninterrupted.run(() -> action.accept(backup));
       } catch (FsException e) {
-        giveUp(copy, e);
+        giveUp(backup, e);
         failed = true;
       }
     }
@@ -340,18 +340,19 @@ public final class PrimaryReplica implements ChangeOrder {
     }
   }
 
-  private void giveUp(Backup copy, FsException why) {
-    LOG.warn("node {} has no copy of region {} any more: {}", copy.host(), inode, why.getMessage());
-    copy.failed(why);
-    giveUp(List.of(copy));
+  private void giveUp(Backup backup, FsException why) {
+    LOG.warn(
+        "node {} has no copy of region {} any more: {}", backup.host(), inode, why.getMessage());
+    backup.failed(why);
+    giveUp(List.of(backup));
   }
 
   void giveUp(List<Backup> some) {
-    for (Backup copy : some) {
-      copies.remove(copy);
+    for (Backup backup : some) {
+      backups.remove(backup);
       told = false;
-      copy.region().close();
-      givenUp.add(copy);
+      backup.region().close();
+      givenUp.add(backup);
     }
     hosts.incomplete(inode);
   }
@@ -367,9 +368,9 @@ public final class PrimaryReplica implements ChangeOrder {
       if (listed) {
         hosts.steps().addSyncing(inode, host);
       }
-      Backup copy = hosts.make(inode, host, layout.stripeBytes());
-      copies.add(copy);
-      return copy;
+      Backup backup = hosts.make(inode, host, layout.stripeBytes());
+      backups.add(backup);
+      return backup;
     } catch (FsException e) {
       told &= !listed;
       throw e;
@@ -377,15 +378,15 @@ public final class PrimaryReplica implements ChangeOrder {
   }
 
   /** The backup is in sync from now on. A new one is given up if the service does not take it. */
-  void completed(Backup copy) {
-    boolean isNew = !copy.counts();
-    copy.complete(region.slot().size());
+  void completed(Backup backup) {
+    boolean isNew = !backup.isInSync();
+    backup.complete(region.slot().size());
     told = false;
     try {
       tell();
     } catch (FsException e) {
       if (isNew) {
-        giveUp(List.of(copy)); // or every change would fail in the same way
+        giveUp(List.of(backup)); // or every change would fail in the same way
       }
       throw e;
     }
@@ -399,9 +400,9 @@ public final class PrimaryReplica implements ChangeOrder {
     reserve(
         offset,
         length,
-        copy -> {
-          if (!copy.hasMemory(offset, known)) {
-            copy.reserve(offset, known);
+        backup -> {
+          if (!backup.hasMemory(offset, known)) {
+            backup.reserve(offset, known);
           }
         });
   }
@@ -418,11 +419,11 @@ public final class PrimaryReplica implements ChangeOrder {
       return;
     }
     List<Backup> reserved = new ArrayList<>();
-    for (Backup copy : copies) {
+    for (Backup backup : backups) {
       try {
-        if (copy.counts()) {
-          Uninterrupted.run(() -> atBackup.accept(copy.region()));
-          reserved.add(copy);
+        if (backup.isInSync()) {
+          Uninterrupted.run(() -> atBackup.accept(backup.region()));
+          reserved.add(backup);
         }
       } catch (FsException e) {
         if (e.errno() == Errno.ENOSPC && resync.needsFurtherPart(offset + length)) {
@@ -430,16 +431,16 @@ public final class PrimaryReplica implements ChangeOrder {
           at(reserved, other -> other.truncate(region.slot().size()));
           throw e;
         }
-        giveUp(copy, e);
+        giveUp(backup, e);
       }
     }
     tell();
   }
 
-  private void writeCopies(long offset, long length, MemoryBytes.Source source) {
+  private void writeBackups(long offset, long length, MemoryBytes.Source source) {
     if (source instanceof RegisteredSource registered) {
-      atCopies(
-          copy -> copy.write(offset, registered.buffer(), registered.position(), (int) length));
+      atBackups(
+          backup -> backup.write(offset, registered.buffer(), registered.position(), (int) length));
       return;
     }
     hosts.withBuffer(
@@ -448,7 +449,7 @@ public final class PrimaryReplica implements ChangeOrder {
             long at = offset + done;
             int bytes = (int) Math.min(PIECE_BYTES, length - done);
             source.copy(done, buffer.address(), bytes);
-            atCopies(copy -> copy.write(at, buffer, 0, bytes));
+            atBackups(backup -> backup.write(at, buffer, 0, bytes));
             done += bytes;
           }
         });
@@ -459,7 +460,7 @@ public final class PrimaryReplica implements ChangeOrder {
     inOrder(
         () -> {
           reserve(offset, length);
-          writeCopies(offset, length, source);
+          writeBackups(offset, length, source);
           region.write(offset, length, source);
         });
   }
@@ -476,29 +477,29 @@ public final class PrimaryReplica implements ChangeOrder {
           OffsetChecks.checkWrite(end, length);
           reserve(end, length);
           if (id != 0 && length <= PIECE_BYTES) {
-            appendCopies(end, (int) length, source, id);
+            appendBackups(end, (int) length, source, id);
           } else {
-            writeCopies(end, length, source);
+            writeBackups(end, length, source);
           }
           region.changes().appends().add(id, end);
           return region.append(length, source);
         });
   }
 
-  private void appendCopies(long end, int length, MemoryBytes.Source source, long id) {
+  private void appendBackups(long end, int length, MemoryBytes.Source source, long id) {
     hosts.withBuffer(
         buffer -> {
           source.copy(0, buffer.address(), length);
           at(
-              copies.stream().filter(Backup::counts).toList(),
-              copy -> {
-                if (copy.append(buffer, 0, length, id) != end) {
+              backups.stream().filter(Backup::isInSync).toList(),
+              backup -> {
+                if (backup.append(buffer, 0, length, id) != end) {
                   throw new FsException(Errno.EIO, "the copy has another size");
                 }
               });
           at(
-              copies.stream().filter(copy -> !copy.counts()).toList(),
-              copy -> copy.write(end, buffer, 0, length));
+              backups.stream().filter(backup -> !backup.isInSync()).toList(),
+              backup -> backup.write(end, buffer, 0, length));
         });
   }
 
@@ -514,7 +515,7 @@ public final class PrimaryReplica implements ChangeOrder {
               buffer -> {
                 new MemorySource(address + first).copy(0, buffer.address(), runs.last() - first);
                 PageRuns here = runs.from(first);
-                atCopies(copy -> copy.overwrite(offset + first, buffer, 0, here));
+                atBackups(backup -> backup.overwrite(offset + first, buffer, 0, here));
               });
           region.overwrites().overwrite(offset, runs, address);
         });
@@ -524,7 +525,7 @@ public final class PrimaryReplica implements ChangeOrder {
   public void truncate(long size) {
     inOrder(
         () -> {
-          atCopies(copy -> copy.truncate(size));
+          atBackups(backup -> backup.truncate(size));
           region.shape().truncate(size);
         });
   }
@@ -537,9 +538,9 @@ public final class PrimaryReplica implements ChangeOrder {
             reserve(
                 offset,
                 length,
-                copy -> copy.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, offset, length));
+                backup -> backup.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, offset, length));
           }
-          atCopies(copy -> copy.allocate(mode, offset, length));
+          atBackups(backup -> backup.allocate(mode, offset, length));
           region.shape().allocate(mode, offset, length);
         });
   }
@@ -548,7 +549,7 @@ public final class PrimaryReplica implements ChangeOrder {
   public void setModified(Instant mtime) {
     inOrder(
         () -> {
-          atCopies(copy -> copy.setModified(mtime));
+          atBackups(backup -> backup.setModified(mtime));
           region.lentSlot().setModified(mtime);
         });
   }
@@ -557,7 +558,7 @@ public final class PrimaryReplica implements ChangeOrder {
   public void extend(long size) {
     inOrder(
         () -> {
-          atCopies(copy -> copy.extend(size));
+          atBackups(backup -> backup.extend(size));
           region.shape().extend(size);
         });
   }
@@ -571,37 +572,37 @@ public final class PrimaryReplica implements ChangeOrder {
             for (int run = 0; run < runs.size(); run++) {
               reserve(extension.offset() + runs.start(run), runs.end(run) - runs.start(run));
             }
-            extendCopies(extension, address);
+            extendBackups(extension, address);
           }
           return region.changes().extendHere(extension, address);
         });
   }
 
   /** What exceeds a buffer reaches the backups in several steps, as a long append does. */
-  private void extendCopies(Extension extension, long address) {
+  private void extendBackups(Extension extension, long address) {
     PageRuns runs = extension.runs();
     if (extension.span() <= PIECE_BYTES) {
       hosts.withBuffer(
           buffer -> {
             new MemorySource(address).copy(0, buffer.address(), extension.span());
-            atCopies(
-                copy -> {
-                  long unused = copy.extend(extension, buffer, 0);
+            atBackups(
+                backup -> {
+                  long unused = backup.extend(extension, buffer, 0);
                 });
           });
       return;
     }
     for (int run = 0; run < runs.size(); run++) {
       int start = runs.start(run);
-      writeCopies(
+      writeBackups(
           extension.offset() + start, runs.end(run) - start, new MemorySource(address + start));
     }
-    extendCopies(
+    extendBackups(
         new Extension(extension.offset(), new PageRuns(0), extension.end(), extension.id()),
         address);
   }
 
-  /** A word changes here first, which only a region that promises no copies can afford. */
+  /** A word changes here first, which only a region that promises no backups can afford. */
   @Override
   public long changeWord(ChangeWord ask) {
     if (!isOnlyMoving()) {
@@ -612,7 +613,7 @@ public final class PrimaryReplica implements ChangeOrder {
     return inOrder(
         () -> {
           long old = region.words().change(ask);
-          atCopies(copy -> resync.send(copy, ask.getOffset(), ask.getOffset() + Long.BYTES));
+          atBackups(backup -> resync.send(backup, ask.getOffset(), ask.getOffset() + Long.BYTES));
           return old;
         });
   }
@@ -627,7 +628,7 @@ public final class PrimaryReplica implements ChangeOrder {
     inOrder(
         () -> {
           if (!resync.isMoving()) {
-            giveUp(List.copyOf(copies));
+            giveUp(List.copyOf(backups));
             tell();
             region.role().endBackups();
             region.changes().order(null);
@@ -643,7 +644,7 @@ public final class PrimaryReplica implements ChangeOrder {
   private void close(boolean deleted) {
     order.lock();
     try {
-      giveUp(List.copyOf(copies));
+      giveUp(List.copyOf(backups));
       if (deleted) {
         dropGivenUp();
       }

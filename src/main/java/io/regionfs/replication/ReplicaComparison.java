@@ -13,15 +13,15 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Compares a region of this home with its copies. */
+/** Compares a region of this host with its backups. */
 record ReplicaComparison(
-    InodeId inode, LentRegion region, PrimaryReplica copied, BackupHosts hosts) {
+    InodeId inode, LentRegion region, PrimaryReplica synced, BackupHosts hosts) {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaComparison.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
 
   /**
-   * Compares a part of the copies that count with the bytes here, while others go on changing the
-   * region. A copy that differs is given up, so that it is made anew.
+   * Compares a part of the backups in sync with the bytes here, while others go on changing the
+   * region. A backup that differs is given up, so that it is made anew.
    *
    * @param length how many bytes to compare; holes of all replicas do not count
    */
@@ -31,16 +31,16 @@ record ReplicaComparison(
     hosts.withBuffer(
         buffer -> {
           for (long done = 0; done < length && at[0] >= 0; done += PIECE_BYTES) {
-            at[0] = copied.inOrder(() -> comparePiece(nextData(at[0]), buffer, different));
+            at[0] = synced.inOrder(() -> comparePiece(nextData(at[0]), buffer, different));
           }
         });
-    copied.inOrder(
+    synced.inOrder(
         () -> {
-          different.retainAll(copied.copies());
+          different.retainAll(synced.backups());
           if (!different.isEmpty()) {
             LOG.error("region {} differs from copies at other hosts; they are made anew", inode);
-            copied.giveUp(List.copyOf(different));
-            copied.tell();
+            synced.giveUp(List.copyOf(different));
+            synced.tell();
           }
         });
     return new Compared(Math.max(0, at[0]), different.size());
@@ -58,8 +58,8 @@ record ReplicaComparison(
     long here = region.nextData(from);
     long[] nearest = {here < 0 ? size : here};
     if (nearest[0] > from) {
-      copied.at(
-          copied.copies().stream().filter(Backup::isFilled).toList(),
+      synced.at(
+          synced.backups().stream().filter(Backup::isFilled).toList(),
           one -> nearest[0] = Math.min(nearest[0], RegionCopy.next(one, from, false, size)));
     }
     return nearest[0];
@@ -68,14 +68,14 @@ record ReplicaComparison(
   /** Returns where the piece ends; −1 if the region ends within it. */
   private long comparePiece(long offset, TransferBuffer buffer, Set<Backup> different) {
     byte[] here = bytes(offset, buffer, region::read);
-    for (Backup copy : copied.copies()) {
-      if (copy.isFilled() && !different.contains(copy)) {
-        copied.at(
-            List.of(copy),
+    for (Backup backup : synced.backups()) {
+      if (backup.isFilled() && !different.contains(backup)) {
+        synced.at(
+            List.of(backup),
             one -> {
               boolean equal = Arrays.equals(here, bytes(offset, buffer, one::read));
               if (!equal || one.stat().size() != region.slot().size()) {
-                different.add(copy);
+                different.add(backup);
               }
             });
       }

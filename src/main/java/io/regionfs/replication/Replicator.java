@@ -11,12 +11,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.ReplicaSet;
-import io.regionfs.proto.BeginPart;
 import io.regionfs.proto.CopiesChecked;
-import io.regionfs.proto.CopyAdopted;
-import io.regionfs.proto.HomeReply;
-import io.regionfs.proto.JournalCall;
-import io.regionfs.store.BackupReplicas;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.Role;
@@ -38,20 +33,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sees to it that regions have as many copies as they should: those of this home get new copies for
- * lost ones, and a copy here replaces a home that has ended ({@link Failover}).
+ * Sees to it that regions have as many backups as they should: those of this host get new backups
+ * for lost ones, and a backup here replaces a primary that has ended ({@link Failover}).
  */
 public final class Replicator implements LentMemory.Replication, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicator.class);
   private static final long PERIOD_MILLIS = 250;
 
-  /** The copies of small regions are complete when {@link #keep} returns. */
+  /** The backups of small regions are complete when {@link #keep} returns. */
   static final long SMALL_BYTES = 1 << 20;
 
   /** What one call compares. */
   private static final long COMPARED_BYTES = 64 << 20;
 
-  /** Regions whose copies are looked at in one period. */
+  /** Regions whose backups are looked at in one period. */
   private static final int LOOKED_AT = 20;
 
   private final LentMemory memory;
@@ -59,14 +54,16 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   private final Failover failover;
   private final Inventory inventory;
   private final Migrations migrations;
-  private final @Nullable HeldJournals journals;
+  private final IncomingReplicas incoming;
 
   /** The undecided regions of the former process, until {@link #recover}. */
   private final Set<LentRegion> left = new HashSet<>();
 
   private final RepairWorkers fanOut = new RepairWorkers();
 
-  /** The regions of this home that should have copies, and how many hosts should have the bytes. */
+  /**
+   * The regions of this host that should have backups, and how many hosts should have the bytes.
+   */
   private final Map<InodeId, Integer> wanted = new ConcurrentHashMap<>();
 
   private final ScheduledExecutorService timer =
@@ -75,15 +72,17 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   private final ScheduledExecutorService filler =
       Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("copy-fill"));
 
-  /** Asks homes. A silent home would keep the timer waiting, and a large region the filler. */
+  /**
+   * Asks primaries. A silent primary would keep the timer waiting, and a large region the filler.
+   */
   private final ScheduledExecutorService asker =
       Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("copy-ask"));
 
   @GuardedBy("this")
   private boolean started;
 
-  /** The regions that the last attempt has left with fewer copies than they should have. */
-  private final Set<InodeId> uncopied = ConcurrentHashMap.newKeySet();
+  /** The regions that the last attempt has left with fewer backups than they should have. */
+  private final Set<InodeId> lacking = ConcurrentHashMap.newKeySet();
 
   private long lease;
 
@@ -97,7 +96,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   /** The caller closes all arguments. */
   public Replicator(
       LentMemory memory, RemoteRegions others, FileHomes homes, @Nullable HeldJournals journals) {
-    this.journals = journals;
+    this.incoming = new IncomingReplicas(memory, this, homes, journals);
     this.memory = memory;
     this.hosts = new BackupHosts(others, homes);
     this.failover = new Failover(memory, this, hosts, fanOut);
@@ -115,9 +114,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     }
   }
 
-  /** Begins to look after copies: this host has one, or a region here should have some. */
+  /** Begins to look after backups: this host has one, or a region here should have some. */
   @SuppressWarnings("FutureReturnValueIgnored") // the tasks report their own failures
-  private synchronized void start() {
+  synchronized void start() {
     if (!started && !timer.isShutdown()) {
       started = true;
       timer.scheduleWithFixedDelay(
@@ -125,7 +124,10 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
       filler.scheduleWithFixedDelay(
           () -> logged(this::completeAll), PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
       asker.scheduleWithFixedDelay(
-          () -> logged(failover::askHomes), PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+          () -> logged(failover::askPrimaries),
+          PERIOD_MILLIS,
+          PERIOD_MILLIS,
+          TimeUnit.MILLISECONDS);
     }
   }
 
@@ -135,6 +137,10 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   BackupHosts hosts() {
     return hosts;
+  }
+
+  public IncomingReplicas incoming() {
+    return incoming;
   }
 
   public Migrations migrations() {
@@ -156,14 +162,14 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   }
 
   /**
-   * For how many regions of this home the last attempt to complete their copies has failed: no
+   * For how many regions of this host the last attempt to complete their backups has failed: no
    * other host has room, or programs of this host use them through the kernel.
    */
   public int uncopiedRegionCount() {
-    return uncopied.size();
+    return lacking.size();
   }
 
-  // ---- regions of this home
+  // ---- regions of this host
 
   /**
    * Gives a region of this host backups, or ends them. While programs of this host use the file
@@ -196,7 +202,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     start();
   }
 
-  /** On how many hosts this home keeps the bytes of a region. */
+  /** On how many hosts this primary keeps the bytes of a region. */
   int wanted(InodeId inode) {
     return wanted.getOrDefault(inode, 1);
   }
@@ -226,55 +232,58 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   private void completeOrNote(InodeId inode) {
     logged(() -> complete(inode));
-    PrimaryReplica primary = copiesOf(inode);
-    long filled = primary == null ? 0 : primary.copies().stream().filter(Backup::isFilled).count();
+    PrimaryReplica primary = primaryOf(inode);
+    long filled = primary == null ? 0 : primary.backups().stream().filter(Backup::isFilled).count();
     if (hosts.incomplete().contains(inode) && filled < wanted(inode) - 1) {
-      uncopied.add(inode);
+      lacking.add(inode);
     }
     if (!hosts.incomplete().contains(inode)) { // also if another thread has just completed it
-      uncopied.remove(inode);
+      lacking.remove(inode);
     }
   }
 
-  /** How many copies this host has of regions of other homes. */
+  /** How many backups this host has of regions of other primaries. */
   public int heldCopyCount() {
     return memory.heldCopies().all().size();
   }
 
-  /** How many regions of this home outlive it, because another host has a copy that counts. */
+  /**
+   * How many regions of this host outlive it, because another host has a backup that is in sync.
+   */
   public int copiedRegionCount() {
     int count = 0;
     for (InodeId inode : wanted.keySet()) {
-      PrimaryReplica primary = copiesOf(inode);
+      PrimaryReplica primary = primaryOf(inode);
       count +=
           primary != null
-                  && primary.copies().stream().anyMatch(copy -> copy.counts() && !copy.isDoubted())
+                  && primary.backups().stream()
+                      .anyMatch(backup -> backup.isInSync() && !backup.isDoubted())
               ? 1
               : 0;
     }
     return count;
   }
 
-  /** Null if the region is gone, or has no copies. */
-  private @Nullable PrimaryReplica copiesOf(InodeId inode) {
+  /** Null if the region is gone, or has no backups. */
+  private @Nullable PrimaryReplica primaryOf(InodeId inode) {
     return PrimaryReplica.of(memory.findOrNull(inode));
   }
 
-  /** What is left to do until all regions of this home have their copies. */
+  /** What is left to do until all regions of this host have their backups. */
   public PendingResyncs repairs() {
     int regions = 0;
     long bytes = 0;
     for (InodeId inode : hosts.incomplete()) {
       LentRegion region = memory.findOrNull(inode);
       PrimaryReplica primary = PrimaryReplica.of(region);
-      List<Backup> copies = primary == null ? List.of() : primary.copies();
+      List<Backup> backups = primary == null ? List.of() : primary.backups();
       int needed = wanted(inode) - 1;
-      if (region != null && copies.stream().filter(Backup::isFilled).count() < needed) {
+      if (region != null && backups.stream().filter(Backup::isFilled).count() < needed) {
         long size = region.slot().size();
         long done =
-            copies.stream()
+            backups.stream()
                 .filter(one -> !one.isDoubted())
-                .mapToLong(one -> one.isFilled() ? size : one.copied())
+                .mapToLong(one -> one.isFilled() ? size : one.synced())
                 .sum();
         regions++;
         bytes += Math.max(0, needed * size - done);
@@ -290,7 +299,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
       forgetIfGone(inode);
       return;
     }
-    checkHome(inode);
+    checkPrimary(inode);
     if (number <= 1) {
       PrimaryReplica ending = PrimaryReplica.of(region);
       if (ending != null) {
@@ -305,8 +314,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
       primary.want(number);
       if (primary.resync().complete()) {
         hosts.incomplete().remove(inode);
-        uncopied.remove(inode);
-        if (!primary.isComplete() || !primary.isInUse()) { // a copy was lost since, or it has moved
+        lacking.remove(inode);
+        if (!primary.isComplete()
+            || !primary.isInUse()) { // a backup was lost since, or it has moved
           hosts.incomplete(inode);
         }
       }
@@ -332,7 +342,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     region.changes().order(primary);
   }
 
-  /** Null if the region cannot have copies now. */
+  /** Null if the region cannot have backups now. */
   private @Nullable PrimaryReplica begun(InodeId inode, LentRegion region, int number) {
     synchronized (region) {
       PrimaryReplica known = PrimaryReplica.of(region);
@@ -360,7 +370,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     LentRegion region = memory.findOrNull(inode);
     if (region == null || (wanted(inode) == 1 && PrimaryReplica.of(region) == null)) {
       wanted.remove(inode);
-      uncopied.remove(inode);
+      lacking.remove(inode);
       hosts.incomplete().remove(inode);
     }
   }
@@ -380,7 +390,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   /** Drops the backup that a move has added, if it is one too many. */
   void abortMove(InodeId inode) {
-    PrimaryReplica primary = copiesOf(inode);
+    PrimaryReplica primary = primaryOf(inode);
     if (primary != null) {
       primary.resync().endMove();
       if (primary.isOnlyMoving()) {
@@ -413,7 +423,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     region.changes().order(primary);
     region.role().resume(primary::isChangedByThisThread);
     keepLater(inode, part.wanted());
-    logged(() -> checkHome(inode));
+    logged(() -> checkPrimary(inode));
     if (equal) {
       logged(() -> primary.inOrder(primary.resync()::endSurplus)); // adopts the backups at once
     }
@@ -466,7 +476,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     failover.replaceLost(inode);
   }
 
-  /** Compares a part of a region of this home with its copies. */
+  /** Compares a part of a region of this host with its backups. */
   public CopiesChecked compare(InodeId inode, long from) {
     LentRegion region = memory.find(inode);
     PrimaryReplica primary = PrimaryReplica.of(region);
@@ -478,71 +488,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
     return CopiesChecked.newBuilder()
         .setNext(compared.next())
-        .setComplete((int) primary.copies().stream().filter(Backup::isFilled).count())
+        .setComplete((int) primary.backups().stream().filter(Backup::isFilled).count())
         .setDifferent(compared.different())
         .build();
-  }
-
-  // ---- backups at this host
-
-  /** Answers a node whose journal this host has, or is to have. */
-  public HomeReply journal(JournalCall call) {
-    if (journals == null) {
-      throw new FsException(Errno.EOPNOTSUPP, "this host takes no journals");
-    }
-    start();
-    return journals.answer(call);
-  }
-
-  /** Makes the backups here current. To be called before anybody asks whether there is one. */
-  public void catchUp() {
-    if (journals != null) {
-      journals.catchUp();
-    }
-  }
-
-  /**
-   * As {@link #catchUp()}, before the backup of a file is used.
-   *
-   * @throws FsException ENOSPC if the backup lacks a change
-   */
-  public void catchUp(InodeId inode) {
-    catchUp();
-    if (journals != null && journals.isBehind(inode)) {
-      throw new FsException(Errno.ENOSPC, "the host has no room for its backup of file " + inode);
-    }
-  }
-
-  /** As {@link HeldJournals#holdsBack}. */
-  boolean isHeldBack(InodeId inode, long number) {
-    return journals != null && journals.holdsBack(inode, number);
-  }
-
-  /** Begins an empty backup for another host's region. */
-  public void makeBackup(InodeId inode, long number, NodeId primary) {
-    LentRegion stale = memory.findOrNull(inode);
-    BackupReplicas held = memory.heldCopies();
-    if (stale != null || held.isOfAnother(inode, primary) || held.isReplacingHome(inode)) {
-      requirePrimary(inode, primary);
-    }
-    memory.makeBackup(inode, number, primary, stale);
-    start();
-  }
-
-  /** As {@link io.regionfs.data.Regions#beginPart}. */
-  public void beginPart(InodeId inode, long number, BeginPart ask) {
-    BackupReplicas.Held former = memory.heldCopies().all().get(inode);
-    if (former != null && former.number() == number) {
-      return; // the call was repeated
-    }
-    failover.settlePending(inode);
-    Layout layout = hosts.homes().attributes(inode).layout();
-    if (layout.version() + 1 != ask.getLayoutVersion()
-        || layout.partOf(hosts.homes().self()) >= 0) {
-      throw new FsException(Errno.ESTALE, "the layout of file " + inode + " has changed");
-    }
-    memory.beginPart(inode, number, ask.getLayoutVersion(), ask.getBytes());
-    start();
   }
 
   /**
@@ -568,43 +516,17 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     }
   }
 
-  /** As {@link BackupReplicas#adopt}. */
-  public CopyAdopted adoptBackup(InodeId inode, long number, NodeId primary, long size) {
-    requirePrimary(inode, primary);
-    start();
-    return memory.heldCopies().adopt(inode, number, primary, size);
-  }
-
-  /**
-   * Makes sure that a host may replace what this host has of a file. A host that was cut off may
-   * believe that it is still a primary, and this host may have another part.
-   */
-  private void requirePrimary(InodeId inode, NodeId host) {
-    failover.settlePending(inode);
-    Layout layout = hosts.homes().attributes(inode).layout();
-    if (layout.roleOf(host) != ReplicaSet.Role.PRIMARY) {
-      throw new FsException(
-          Errno.ESTALE, "region " + inode + " is at node " + layout.home() + ", not at " + host);
-    }
-    LayoutSteps.requireNoOtherPart(layout, hosts.homes().self(), layout.partOf(host));
-  }
-
-  /** As {@link Failover#expect}. */
-  public void expectedAsPrimary(InodeId inode) {
-    failover.expect(inode);
-  }
-
   // ---- looking after them
 
   private void lookAfter() {
     long now = hosts.homes().lease();
     if (now != lease || now < 0) {
-      wanted.keySet().forEach(inode -> logged(() -> checkHome(inode)));
+      wanted.keySet().forEach(inode -> logged(() -> checkPrimary(inode)));
       lease = now;
     }
     if (now >= 0) {
       for (NodeId host : hosts.newlyEnded()) {
-        doubtCopies(host, wanted.keySet());
+        doubtBackups(host, wanted.keySet());
       }
       failover.replaceEnded();
       checkSome();
@@ -613,38 +535,38 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   /** Another host says that it has lost its bytes of these files. */
   public void lostAt(NodeId host, List<InodeId> inodes) {
-    doubtCopies(host, inodes);
+    doubtBackups(host, inodes);
     if (inodes.stream().anyMatch(memory.heldCopies()::has)) {
       failover.askSoon();
     }
   }
 
-  private void doubtCopies(NodeId host, Collection<InodeId> inodes) {
+  private void doubtBackups(NodeId host, Collection<InodeId> inodes) {
     for (InodeId inode : inodes) {
-      PrimaryReplica primary = copiesOf(inode);
+      PrimaryReplica primary = primaryOf(inode);
       if (primary != null) {
-        primary.doubtCopyAt(host);
+        primary.doubtBackupAt(host);
       }
     }
   }
 
-  /** As {@link PrimaryReplica#mayUseCopyAt}. */
-  public boolean mayUseCopyAt(NodeId host, InodeId inode) {
-    PrimaryReplica primary = copiesOf(inode);
-    return primary != null && primary.mayUseCopyAt(host);
+  /** As {@link PrimaryReplica#mayUseBackupAt}. */
+  public boolean mayUseBackupAt(NodeId host, InodeId inode) {
+    PrimaryReplica primary = primaryOf(inode);
+    return primary != null && primary.mayUseBackupAt(host);
   }
 
-  private void checkHome(InodeId inode) {
+  private void checkPrimary(InodeId inode) {
     LentRegion region = memory.findOrNull(inode);
     PrimaryReplica primary = PrimaryReplica.of(region);
-    if (region != null && primary != null && !primary.isStillHome()) {
+    if (region != null && primary != null && !primary.isStillPrimary()) {
       LOG.info("another host has replaced this one as the home of region {}", inode);
       memory.abandon(inode, region, NotPrimaryException.UNKNOWN);
     }
   }
 
   /**
-   * Looks at the copies of some regions, and in time at those of all. Hosts of version 0.2 do not
+   * Looks at the backups of some regions, and in time at those of all. Hosts of version 0.2 do not
    * report what they have lost.
    */
   private void checkSome() {
@@ -653,7 +575,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     }
     int count = Math.min(LOOKED_AT, next.size());
     for (InodeId inode : next.subList(0, count)) {
-      PrimaryReplica primary = copiesOf(inode);
+      PrimaryReplica primary = primaryOf(inode);
       if (primary != null) {
         logged(primary.resync()::check);
       }

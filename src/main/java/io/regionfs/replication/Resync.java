@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Makes the copies of a region while others go on changing the region. */
+/** Makes the backups of a region while others go on changing the region. */
 final class Resync {
   private static final Logger LOG = LoggerFactory.getLogger(Resync.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
@@ -29,7 +29,7 @@ final class Resync {
   /** A host that takes over the region asks for its next step more often than this. */
   private static final long MOVING_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /** How long one of these steps copies. */
+  /** How long one of these steps takes. */
   private static final long STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private final InodeId inode;
@@ -38,7 +38,7 @@ final class Resync {
   private final BackupHosts hosts;
 
   /**
-   * Until then, a move needs one copy more than the region should have ({@link System#nanoTime}).
+   * Until then, a move needs one backup more than the region should have ({@link System#nanoTime}).
    */
   private volatile long movingUntil = System.nanoTime();
 
@@ -50,19 +50,20 @@ final class Resync {
   }
 
   /**
-   * Makes the copies that are missing, and ends those that are too many. Others go on changing the
+   * Makes the backups that are missing, and ends those that are too many. Others go on changing the
    * region meanwhile.
    *
    * @return false if this has to be tried again later, for example because no host has room
    */
   boolean complete() {
     while (primary.isInUse() && !primary.isComplete()) {
-      Backup copy = isMoving() ? null : beginOrEnd();
-      if (copy == null) {
+      Backup backup = isMoving() ? null : beginOrEnd();
+      if (backup == null) {
         return primary.isComplete();
       }
-      boolean counted = copy.counts();
-      if (!fill(copy) && !counted) { // an old copy that turns out to be lost is replaced at once
+      boolean wasInSync = backup.isInSync();
+      if (!fill(backup)
+          && !wasInSync) { // an old backup that turns out to be lost is replaced at once
         return primary.isComplete();
       }
     }
@@ -78,34 +79,36 @@ final class Resync {
     movingUntil = System.nanoTime();
   }
 
-  /** Returns a copy that has to be filled, or null if there is none. */
+  /** Returns a backup that has to be filled, or null if there is none. */
   private @Nullable Backup beginOrEnd() {
     return primary.inOrder(
         () -> {
           giveUpEnded();
           endSurplus();
-          Backup copy = unfilled();
-          return copy == null && primary.copies().size() < primary.wanted() - 1 ? begin() : copy;
+          Backup backup = unfilled();
+          return backup == null && primary.backups().size() < primary.wanted() - 1
+              ? begin()
+              : backup;
         });
   }
 
-  /** Ends the newest copies if there are too many. The caller holds the order of changes. */
+  /** Ends the newest backups if there are too many. The caller holds the order of changes. */
   void endSurplus() {
-    List<Backup> copies = primary.copies();
+    List<Backup> backups = primary.backups();
     int wanted = primary.wanted() - 1;
-    if (copies.size() > wanted && !isMoving()) {
-      primary.giveUp(List.copyOf(copies.subList(wanted, copies.size())));
+    if (backups.size() > wanted && !isMoving()) {
+      primary.giveUp(List.copyOf(backups.subList(wanted, backups.size())));
       primary.tell();
     }
   }
 
   private @Nullable Backup unfilled() {
-    return primary.copies().stream().filter(copy -> !copy.isFilled()).findFirst().orElse(null);
+    return primary.backups().stream().filter(backup -> !backup.isFilled()).findFirst().orElse(null);
   }
 
-  private @Nullable Backup copyAt(NodeId host) {
-    return primary.copies().stream()
-        .filter(copy -> copy.host().equals(host))
+  private @Nullable Backup backupAt(NodeId host) {
+    return primary.backups().stream()
+        .filter(backup -> backup.host().equals(host))
         .findAny()
         .orElse(null);
   }
@@ -115,7 +118,7 @@ final class Resync {
     Placer placer =
         Placer.among(hosts.homes().recentNodes())
             .except(layout.hosts())
-            .except(primary.copies().stream().map(Backup::host).toList());
+            .except(primary.backups().stream().map(Backup::host).toList());
     for (NodeId host : placer.emptiest(Integer.MAX_VALUE, region.slot().allocatedBytes())) {
       try {
         return primary.add(host, layout);
@@ -150,20 +153,20 @@ final class Resync {
         && others.emptiest(layout.wanted(), 0).size() == layout.wanted();
   }
 
-  /** Returns false if the copy was given up. */
-  private boolean fill(Backup copy) {
+  /** Returns false if the backup was given up. */
+  private boolean fill(Backup backup) {
     Throttle throttle = new Throttle();
-    while (!copy.isFilled() && primary.copies().contains(copy)) {
-      primary.inOrder(() -> fillPiece(copy));
-      throttle.pauseIf(copy.copied() < region.slot().size());
+    while (!backup.isFilled() && primary.backups().contains(backup)) {
+      primary.inOrder(() -> fillPiece(backup));
+      throttle.pauseIf(backup.synced() < region.slot().size());
     }
 
-    return copy.isFilled();
+    return backup.isFilled();
   }
 
   /**
-   * Gives more of a copy to a host that takes over the region, or one of its copies. It is finished
-   * when all copies are equal.
+   * Gives more of a backup to a host that takes over the region, or one of its backups. It is
+   * finished when all backups are equal.
    */
   TakeOverProgress fillFor(NodeId host) {
     long start = System.nanoTime();
@@ -173,21 +176,21 @@ final class Resync {
           primary.inOrder(
               () ->
                   Objects.requireNonNullElseGet(
-                      copyAt(host),
+                      backupAt(host),
                       () -> primary.add(host, hosts.homes().attributes(inode).layout())));
       Backup next = unfilled();
       for (; next != null && System.nanoTime() - start < STEP_NANOS; next = unfilled()) {
-        Backup copy = next;
-        primary.inOrder(() -> fillPiece(copy));
+        Backup backup = next;
+        primary.inOrder(() -> fillPiece(backup));
       }
-      if (copyAt(host) == null) {
+      if (backupAt(host) == null) {
         FsException why = its.failure();
         throw why != null && why.errno() == Errno.ENOSPC
             ? new FsException(Errno.ENOSPC, "the other host has no room for it", why)
             : new FsException(Errno.ESTALE, "the other host has lost its copy, or does not answer");
       }
       return TakeOverProgress.newBuilder()
-          .setCopied(its.copied())
+          .setCopied(its.synced())
           .setSize(region.slot().size())
           .setFinished(next == null)
           .build();
@@ -205,17 +208,17 @@ final class Resync {
    * @throws FsException ESTALE if not
    */
   void requireFilledFor(NodeId host) {
-    if (copyAt(host) == null || unfilled() != null) {
+    if (backupAt(host) == null || unfilled() != null) {
       throw new FsException(Errno.ESTALE, "the file's copies have changed meanwhile");
     }
   }
 
-  /** Ends the copy at one host, after {@link #fillFor} another. */
+  /** Ends the backup at one host, after {@link #fillFor} another. */
   void replace(NodeId from, NodeId to) {
     primary.inOrder(
         () -> {
           requireFilledFor(to);
-          Backup old = copyAt(from);
+          Backup old = backupAt(from);
           if (old != null) {
             primary.giveUp(List.of(old));
             primary.tell();
@@ -224,32 +227,33 @@ final class Resync {
         });
   }
 
-  /** Copies one piece. After the last one, the copy counts. */
-  private void fillPiece(Backup copy) {
-    if (copy.isFilled() || !primary.copies().contains(copy)) {
+  /** Resyncs one piece. After the last one, the backup is in sync. */
+  private void fillPiece(Backup backup) {
+    if (backup.isFilled() || !primary.backups().contains(backup)) {
       return;
     }
     long size = region.slot().size();
-    if (copy.copied() == 0) {
-      copy.beginCopying(size);
+    if (backup.synced() == 0) {
+      backup.beginResync(size);
     }
-    long data = region.nextData(copy.copied());
-    long hole = (data < 0 ? size : data) - copy.copied();
-    if (copy.counts() && hole > 0) { // it was not empty at the beginning
-      primary.at(List.of(copy), one -> one.allocate(FallocateMode.PUNCH_HOLE, copy.copied(), hole));
+    long data = region.nextData(backup.synced());
+    long hole = (data < 0 ? size : data) - backup.synced();
+    if (backup.isInSync() && hole > 0) { // it was not empty at the beginning
+      primary.at(
+          List.of(backup), one -> one.allocate(FallocateMode.PUNCH_HOLE, backup.synced(), hole));
     }
-    if (data >= 0 && data < copy.goal()) {
+    if (data >= 0 && data < backup.goal()) {
       long dataEnd = region.seek(data, true);
       long end = Math.min(data + PIECE_BYTES, dataEnd);
       primary.at(
-          List.of(copy),
+          List.of(backup),
           one -> {
-            prepare(copy, data, dataEnd);
+            prepare(backup, data, dataEnd);
             send(one, data, end);
           });
-      copy.copied(end);
+      backup.synced(end);
     } else {
-      finish(copy, size);
+      finish(backup, size);
     }
   }
 
@@ -257,20 +261,20 @@ final class Resync {
    * Gives a backup its size and its memory before the bytes. Writes that extend a region would ask
    * for memory ahead, also where the file has holes.
    */
-  private void prepare(Backup copy, long data, long dataEnd) {
-    if (copy.copied() == 0 && (data > 0 || dataEnd < copy.goal())) {
-      copy.region().truncate(copy.goal());
+  private void prepare(Backup backup, long data, long dataEnd) {
+    if (backup.synced() == 0 && (data > 0 || dataEnd < backup.goal())) {
+      backup.region().truncate(backup.goal());
     }
-    if (!copy.counts() && dataEnd - data > PIECE_BYTES) {
-      copy.allocateAhead(data, dataEnd, hosts::allocate);
+    if (!backup.isInSync() && dataEnd - data > PIECE_BYTES) {
+      backup.allocateAhead(data, dataEnd, hosts::allocate);
     }
   }
 
-  private void finish(Backup copy, long size) {
+  private void finish(Backup backup, long size) {
     primary.at(
-        List.of(copy),
+        List.of(backup),
         one -> {
-          copy.awaitMemory();
+          backup.awaitMemory();
           one.truncate(size);
           var unused = one.finalStat();
           region
@@ -282,20 +286,20 @@ final class Resync {
                   (from, to) -> one.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, from, to - from));
           one.setModified(region.slot().stat().mtime());
         });
-    if (primary.copies().contains(copy)) {
-      primary.completed(copy);
+    if (primary.backups().contains(backup)) {
+      primary.completed(backup);
     }
   }
 
-  /** Gives a copy a range of what is here. The caller holds the order of changes. */
-  void send(Region copy, long from, long to) {
+  /** Gives a backup a range of what is here. The caller holds the order of changes. */
+  void send(Region backup, long from, long to) {
     long end = Math.min(to, region.slot().size());
     hosts.withBuffer(
         buffer -> {
           for (long at = from; at < end; at += PIECE_BYTES) {
             int bytes = (int) Math.min(PIECE_BYTES, end - at);
             region.read(at, bytes, buffer, (address, length) -> copyInto(buffer, address, length));
-            copy.write(at, buffer, 0, bytes);
+            backup.write(at, buffer, 0, bytes);
           }
         });
   }
@@ -309,14 +313,14 @@ final class Resync {
   /** The caller holds the order of changes. */
   private void giveUpEnded() {
     List<Backup> gone =
-        primary.copies().stream().filter(copy -> !hosts.homes().isAlive(copy.host())).toList();
+        primary.backups().stream().filter(backup -> !hosts.homes().isAlive(backup.host())).toList();
     if (!gone.isEmpty()) {
       primary.giveUp(gone);
       primary.tell();
     }
   }
 
-  /** Gives up copies at hosts that have ended or have lost them. */
+  /** Gives up backups at hosts that have ended or have lost them. */
   void check() {
     if (primary.writer().isWriting()) {
       return;
@@ -324,7 +328,7 @@ final class Resync {
     primary.inOrder(
         () -> {
           giveUpEnded();
-          primary.atCopies(Region::finalStat); // also gives back memory that was ahead of writes
+          primary.atBackups(Region::finalStat); // also gives back memory that was ahead of writes
         });
   }
 }

@@ -14,14 +14,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The host that may write to a region and its copies one-sided, if there is one. It changes while
- * the home holds the order of changes. The holder's calls do not wait for that order: the home may
- * hold it until the holder's write has ended.
+ * The host that may write to a region and its backups one-sided, if there is one. It changes while
+ * the primary holds the order of changes. The holder's calls do not wait for that order: the
+ * primary may hold it until the holder's write has ended.
  *
  * <p>If nobody else reads the region, the lease is exclusive. Then a write may be here before the
- * copies have it. So the home recalls the lease before anybody else reads. If the last write has
- * failed, the home first gives the copies the range that it concerned, which the holder wrote to
- * the region's slot before the bytes.
+ * backups have it. So the primary recalls the lease before anybody else reads. If the last write
+ * has failed, the primary first gives the backups the range that it concerned, which the holder
+ * wrote to the region's slot before the bytes.
  */
 public final class WriteLeaseHolder {
   private static final Logger LOG = LoggerFactory.getLogger(WriteLeaseHolder.class);
@@ -36,7 +36,7 @@ public final class WriteLeaseHolder {
 
   private volatile @Nullable Holder holder;
 
-  /** Whether this home may have bytes that a copy does not have. */
+  /** Whether this primary may have bytes that a backup does not have. */
   private volatile boolean exclusive;
 
   /** A host and the number of its lease. */
@@ -45,9 +45,9 @@ public final class WriteLeaseHolder {
   /**
    * What a host gets that asks for a lease.
    *
-   * @param copies none: there is no lease now
+   * @param backups none: there is no lease now
    */
-  public record Grant(List<Backup> copies, boolean exclusive) {
+  public record Grant(List<Backup> backups, boolean exclusive) {
     public static final Grant NONE = new Grant(List.of(), false);
   }
 
@@ -58,7 +58,7 @@ public final class WriteLeaseHolder {
     this.primary = primary;
   }
 
-  /** Gives a host the lease, until this home recalls it. */
+  /** Gives a host the lease, until this primary recalls it. */
   public Grant lend(Holder host) {
     return primary.ordered(
         () -> {
@@ -68,12 +68,12 @@ public final class WriteLeaseHolder {
             return Grant.NONE;
           }
           primary.tell();
-          primary.atCopies(JournaledBackup::leaveJournal);
+          primary.atBackups(JournaledBackup::leaveJournal);
           if (!primary.isComplete()) {
             return Grant.NONE;
           }
           set(host);
-          Grant grant = new Grant(List.copyOf(primary.copies()), excludeReaders(host.host));
+          Grant grant = new Grant(List.copyOf(primary.backups()), excludeReaders(host.host));
           LOG.debug("node {} writes to region {}: {}", host.host, inode, grant);
           return grant;
         });
@@ -158,7 +158,7 @@ public final class WriteLeaseHolder {
   /**
    * The holder returns the lease.
    *
-   * @param complete whether each of its writes has reached all copies and the home
+   * @param complete whether each of its writes has reached all backups and the primary
    */
   public void returned(long lease, boolean complete) {
     primary.ordered(
@@ -194,22 +194,22 @@ public final class WriteLeaseHolder {
     if (complete) {
       exclusive = false;
     } else {
-      primary.copies().forEach(Backup::refill);
+      primary.backups().forEach(Backup::refill);
       hosts.incomplete(inode);
       fence();
       long size = region.slot().size();
-      primary.atCopies(copy -> copy.truncate(size));
+      primary.atBackups(backup -> backup.truncate(size));
       repeatLastWrite();
     }
     region.shape().trim();
   }
 
-  /** Gives the copies what this home may have got before them. */
+  /** Gives the backups what this primary may have got before them. */
   private void repeatLastWrite() {
     if (exclusive) {
       long range = region.slot().writtenRange();
-      primary.atCopies(
-          copy -> primary.resync().send(copy, Slot.writtenFrom(range), Slot.writtenTo(range)));
+      primary.atBackups(
+          backup -> primary.resync().send(backup, Slot.writtenFrom(range), Slot.writtenTo(range)));
       exclusive = false;
     }
   }
@@ -217,17 +217,17 @@ public final class WriteLeaseHolder {
   /** What the former holder still sends changes nothing any more. */
   private void fence() {
     region.fence();
-    primary.replaceCopies(copy -> hosts.renumber(inode, copy));
+    primary.replaceBackups(backup -> hosts.renumber(inode, backup));
   }
 
   /**
-   * Whether a host has the lease, and it and all copies are alive. Then nothing is to be done for
-   * the copies.
+   * Whether a host has the lease, and it and all backups are alive. Then nothing is to be done for
+   * the backups.
    */
   boolean isWriting() {
     Holder now = holder;
     return now != null
         && hosts.homes().isAlive(now.host)
-        && primary.copies().stream().allMatch(copy -> hosts.homes().isAlive(copy.host()));
+        && primary.backups().stream().allMatch(backup -> hosts.homes().isAlive(backup.host()));
   }
 }

@@ -1,0 +1,117 @@
+package io.regionfs.replication;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
+import io.regionfs.proto.BeginPart;
+import io.regionfs.proto.CopyAdopted;
+import io.regionfs.proto.HomeReply;
+import io.regionfs.proto.JournalCall;
+import io.regionfs.store.BackupReplicas;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentRegion;
+import org.jspecify.annotations.Nullable;
+
+/** Lets other hosts make, adopt and journal their backups at this host. */
+public final class IncomingReplicas {
+  private final LentMemory memory;
+  private final Replicator replicator;
+  private final FileHomes homes;
+  private final @Nullable HeldJournals journals;
+
+  IncomingReplicas(
+      LentMemory memory, Replicator replicator, FileHomes homes, @Nullable HeldJournals journals) {
+    this.memory = memory;
+    this.replicator = replicator;
+    this.homes = homes;
+    this.journals = journals;
+  }
+
+  /** Answers a node whose journal this host has, or is to have. */
+  public HomeReply journal(JournalCall call) {
+    if (journals == null) {
+      throw new FsException(Errno.EOPNOTSUPP, "this host takes no journals");
+    }
+    replicator.start();
+    return journals.answer(call);
+  }
+
+  /** Makes the backups here current. To be called before anybody asks whether there is one. */
+  public void catchUp() {
+    if (journals != null) {
+      journals.catchUp();
+    }
+  }
+
+  /**
+   * As {@link #catchUp()}, before the backup of a file is used.
+   *
+   * @throws FsException ENOSPC if the backup lacks a change
+   */
+  public void catchUp(InodeId inode) {
+    catchUp();
+    if (journals != null && journals.isBehind(inode)) {
+      throw new FsException(Errno.ENOSPC, "the host has no room for its backup of file " + inode);
+    }
+  }
+
+  /** As {@link HeldJournals#holdsBack}. */
+  boolean isHeldBack(InodeId inode, long number) {
+    return journals != null && journals.holdsBack(inode, number);
+  }
+
+  /** Begins an empty backup for another host's region. */
+  public void makeBackup(InodeId inode, long number, NodeId primary) {
+    LentRegion stale = memory.findOrNull(inode);
+    BackupReplicas held = memory.heldCopies();
+    if (stale != null || held.isOfAnother(inode, primary) || held.isReplacingHome(inode)) {
+      requirePrimary(inode, primary);
+    }
+    memory.makeBackup(inode, number, primary, stale);
+    replicator.start();
+  }
+
+  /** As {@link io.regionfs.data.Regions#beginPart}. */
+  public void beginPart(InodeId inode, long number, BeginPart ask) {
+    BackupReplicas.Held former = memory.heldCopies().all().get(inode);
+    if (former != null && former.number() == number) {
+      return; // the call was repeated
+    }
+    replicator.failover().settlePending(inode);
+    Layout layout = homes.attributes(inode).layout();
+    if (layout.version() + 1 != ask.getLayoutVersion() || layout.partOf(homes.self()) >= 0) {
+      throw new FsException(Errno.ESTALE, "the layout of file " + inode + " has changed");
+    }
+    memory.beginPart(inode, number, ask.getLayoutVersion(), ask.getBytes());
+    replicator.start();
+  }
+
+  /** As {@link BackupReplicas#adopt}. */
+  public CopyAdopted adoptBackup(InodeId inode, long number, NodeId primary, long size) {
+    requirePrimary(inode, primary);
+    replicator.start();
+    return memory.heldCopies().adopt(inode, number, primary, size);
+  }
+
+  /**
+   * Makes sure that a host may replace what this host has of a file. A host that was cut off may
+   * believe that it is still a primary, and this host may have another part.
+   */
+  private void requirePrimary(InodeId inode, NodeId host) {
+    replicator.failover().settlePending(inode);
+    Layout layout = homes.attributes(inode).layout();
+    if (layout.roleOf(host) != ReplicaSet.Role.PRIMARY) {
+      throw new FsException(
+          Errno.ESTALE, "region " + inode + " is at node " + layout.home() + ", not at " + host);
+    }
+    LayoutSteps.requireNoOtherPart(layout, homes.self(), layout.partOf(host));
+  }
+
+  /** As {@link Failover#expect}. */
+  public void expectedAsPrimary(InodeId inode) {
+    replicator.failover().expect(inode);
+  }
+}
