@@ -413,6 +413,30 @@ def keep_entry(cache, _):
     return [name, len(content_of(name))]
 
 
+def small():
+    """Makes small files and removes some, in directories that only this host uses. A file repeats its name."""
+    made, number = [], 0
+    while True:
+        if len(made) > MOST_NAMES or (made and random.random() < 0.2):
+            change(("remove", made.pop(random.randrange(len(made)))), os.remove)
+        else:
+            number += 1
+            # A check of the copies recalls the directory. The next one is delegated again.
+            name, times = f"{host}-{number // 20}/{number}", random.randint(1, 1000)
+            begin("put", name, times)
+            path = os.path.join(directory, kind, name)
+            try:
+                if not os.path.isdir(os.path.dirname(path)):
+                    os.mkdir(os.path.dirname(path))
+                with open(path, "xb", buffering=0) as file:
+                    written = file.write((name * times + "\n").encode())
+                end("done") if written == len(name) * times + 1 else end("unknown", "SHORT")
+                made.append(name)
+            except OSError as error:
+                end("unknown", name_of(error))
+        yield
+
+
 def go_on():
     """Waits between two calls. Returns false if the program is to end."""
     return not select.select([0], [], [], random.uniform(0.1 * pause, pause))[0]
@@ -428,6 +452,7 @@ KINDS = {
     "unheld": unheld,
     "fill": fill,
     "evict": evict,
+    "small": small,
 }
 for _ in KINDS[kind]():
     if not go_on():

@@ -47,6 +47,19 @@ class CheckTest {
   }
 
   @Test
+  void smallFilesHaveTheirBytesUntilTheyAreRemoved() {
+    List<Call> calls =
+        List.of(
+            call(1, 0, "put d/1 2", "DONE"),
+            call(1, 10, "put d/2 1", "DONE"),
+            call(1, 20, "remove d/2", "DONE"),
+            call(1, 30, "put d/3 1", "UNKNOWN EIO"));
+    Check check = new SmallFileCheck();
+    assertThat(check.findings(calls, bytes("d/1:d/1d/1\n"))).isEmpty();
+    assertThat(check.findings(calls, bytes("d/1:d/1\nd/2:d/2\n"))).hasSize(2);
+  }
+
+  @Test
   void aCachedFileShowsAStateFromTheTimeOfTheRead() {
     assertThat(
             List.of(

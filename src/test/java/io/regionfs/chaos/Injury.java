@@ -63,8 +63,7 @@ final class Injury implements Callable<String> {
       case CUT -> well(commands.cluster("cut", target));
       case SLOW -> well(commands.cluster("slow", target));
       case FULL_DISK -> well(commands.cluster("fill", target));
-      case FULL_MEMORY ->
-          mayFail(commands.run(MINUTE, "dd", "if=/dev/zero", "of=" + filler(), "bs=1M"));
+      case FULL_MEMORY -> fillMemory();
       case KILL_LEADER -> {
         return killLeader();
       }
@@ -117,9 +116,16 @@ final class Injury implements Callable<String> {
     return result;
   }
 
-  /** A file of the host that takes all its memory. */
+  /** A file of the host that takes all its memory, and that of the others. */
   private Path filler() {
     return mounts.get(Integer.parseInt(fault.target()) - 1).resolve("filler-" + fault.target());
+  }
+
+  private void fillMemory() throws IOException, InterruptedException {
+    Path elsewhere = another().resolve("filler-" + fault.target());
+    well(
+        commands.run(
+            MINUTE, "python3", "-IS", commands.script("chaos.d/filler.py"), filler(), elsewhere));
   }
 
   private void move(Object... arguments) throws IOException, InterruptedException {

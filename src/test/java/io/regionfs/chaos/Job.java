@@ -6,10 +6,13 @@ import java.util.stream.Stream;
 
 /** One file or directory, and the programs of all hosts that use it. */
 record Job(Place place, Work work) {
-  static final List<Job> ALL =
-      Stream.of(Place.values())
-          .flatMap(place -> place.works().stream().map(work -> new Job(place, work)))
-          .toList();
+  /** The jobs of a cluster with so many hosts. */
+  static List<Job> all(int hosts) {
+    return Stream.of(Place.values())
+        .filter(place -> place.leastHosts() <= hosts)
+        .flatMap(place -> place.works().stream().map(work -> new Job(place, work)))
+        .toList();
+  }
 
   /**
    * @param top the directory of a round

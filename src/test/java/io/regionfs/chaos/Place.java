@@ -12,7 +12,18 @@ enum Place {
   /** Under a quota. */
   LIMITED,
   /** Files are spread over all hosts. */
-  STRIPED;
+  STRIPED,
+  /** Files have two stripes with two copies each. */
+  BOTH;
+
+  /** How many hosts the files need. */
+  int leastHosts() {
+    return this == BOTH ? 4 : 1;
+  }
+
+  boolean hasCopies() {
+    return this == COPIED || this == BOTH;
+  }
 
   List<Work> works() {
     return switch (this) {
@@ -20,7 +31,7 @@ enum Place {
           List.copyOf(EnumSet.complementOf(EnumSet.of(Work.ATOMIC, Work.FILL, Work.EVICT)));
       case PLAIN -> List.copyOf(EnumSet.range(Work.APPEND, Work.CACHED));
       case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL, Work.EVICT);
-      case STRIPED -> List.of(Work.APPEND, Work.BLOCKS);
+      case STRIPED, BOTH -> List.of(Work.APPEND, Work.BLOCKS);
     };
   }
 

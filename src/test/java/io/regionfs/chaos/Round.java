@@ -36,6 +36,7 @@ final class Round {
   private final Commands commands;
   private final Report report;
   private final Crew crew;
+  private final List<Job> jobs;
   private final List<PowerLoss> losses = new ArrayList<>();
   private final List<Absence> absences = new ArrayList<>();
 
@@ -50,6 +51,7 @@ final class Round {
     this.cluster = cluster;
     this.commands = cluster.commands();
     this.report = report;
+    jobs = Job.all(cluster.hosts());
     crew = new Crew(cluster, name, seed, busy);
   }
 
@@ -63,10 +65,14 @@ final class Round {
     }
     limit(directory(Place.LIMITED), 64 << 20, 1000);
     set(directory(Place.STRIPED), "stripe", cluster.hosts() + "x64K");
-    for (Job job : Job.ALL) {
+    if (cluster.hosts() >= Place.BOTH.leastHosts()) {
+      set(directory(Place.BOTH), "replicas", "2");
+      set(directory(Place.BOTH), "stripe", "2x64K");
+    }
+    for (Job job : jobs) {
       make(job);
     }
-    for (Job job : Job.ALL) {
+    for (Job job : jobs) {
       crew.start(job);
     }
   }
@@ -87,8 +93,8 @@ final class Round {
 
   /** Ends the programs and checks what they have left. */
   void end() throws IOException, InterruptedException {
-    endPrograms(Job.ALL, Crew.ANSWER);
-    for (Job job : Job.ALL) {
+    endPrograms(jobs, Crew.ANSWER);
+    for (Job job : jobs) {
       List<Call> calls = calls(job);
       if (job.work() == Work.NAMES || job.work() == Work.REGISTERS) {
         for (PowerLoss loss : losses) {
@@ -101,7 +107,7 @@ final class Round {
 
   /** For a run that is given up: checks what the ledgers show without the cluster. */
   void checkLedgers() {
-    for (Job job : Job.ALL) {
+    for (Job job : jobs) {
       List<Call> calls = calls(job);
       if (job.work() != Work.FILL) { // a loss of power may just have freed its quota
         report.checked(job, calls, job.work().check().findings(calls));
@@ -109,8 +115,8 @@ final class Round {
     }
   }
 
-  private void endPrograms(List<Job> jobs, Duration usual) throws InterruptedException {
-    for (Program program : crew.end(jobs, usual)) {
+  private void endPrograms(List<Job> ending, Duration usual) throws InterruptedException {
+    for (Program program : crew.end(ending, usual)) {
       report.late(program + " did not end: it " + program.doing());
     }
   }
@@ -177,11 +183,11 @@ final class Round {
    */
   List<Job> dependingOn(int host) throws IOException, InterruptedException, TimeoutException {
     List<Job> single =
-        Job.ALL.stream()
-            .filter(job -> job.place() != Place.COPIED && !job.work().usesDirectory())
+        jobs.stream()
+            .filter(job -> !job.place().hasCopies() && !job.work().usesDirectory())
             .toList();
     List<Path> there = withHome(host, single.stream().map(job -> job.in(top(1))).toList());
-    return Job.ALL.stream().filter(job -> isSpread(job) || there.contains(job.in(top(1)))).toList();
+    return jobs.stream().filter(job -> isSpread(job) || there.contains(job.in(top(1)))).toList();
   }
 
   private static boolean isSpread(Job job) {

@@ -16,7 +16,8 @@ enum Work {
   ATOMIC("atomic additions to a region"),
   CACHED("reads and changes of files that hosts cache"),
   FILL("files made and removed at the limit of a quota"),
-  EVICT("files made, read and moved out in a full directory that evicts");
+  EVICT("files made, read and moved out in a full directory that evicts"),
+  SMALL("small files with copies made and removed in delegated directories");
 
   /** Bytes from one block to the next. So the 32 blocks lie in eight stripes. */
   static final int BLOCK_SPACING = 16 << 10;
@@ -43,12 +44,13 @@ enum Work {
       case CACHED -> new CachedCheck();
       case FILL -> new QuotaCheck();
       case EVICT -> new EvictionCheck();
+      case SMALL -> new SmallFileCheck();
     };
   }
 
   /** Whether its programs use a directory and not a file. */
   boolean usesDirectory() {
-    return this == NAMES || this == REGISTERS || this == CACHED || this == FILL || this == EVICT;
+    return this == NAMES || this == REGISTERS || this == CACHED || this == FILL || this == EVICT || this == SMALL;
   }
 
   /** The program that does it through a mount. */
@@ -74,6 +76,8 @@ enum Work {
           List.of("sh", "-c", "find \"$0\" -type l -printf '%P %l\\n' | sort", path.toString());
       case FILL, EVICT ->
           List.of("sh", "-c", "find \"$0\" -type f -printf '%P %s\\n' | sort", path.toString());
+      // A file whose creation never returned may be unreadable.
+      case SMALL -> List.of("sh", "-c", "cd \"$0\" && grep -rs '' | sort", path.toString());
       default -> List.of("cat", path.toString());
     };
   }
