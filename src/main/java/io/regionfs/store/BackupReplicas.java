@@ -133,20 +133,23 @@ public final class BackupReplicas {
     former.handOn();
     slot.setCopyNumber(0);
     former.role().become(Role.BACKUP);
-    recover(slot, former.changes().appends());
+    recover(slot, former.changes().appends(), former.shape());
   }
 
   /** Takes over the copy of a former process. */
   void recover(RegionSlot slot) {
-    recover(slot, new KnownAppends());
+    recover(slot, new KnownAppends(), null);
   }
 
-  private void recover(RegionSlot slot, KnownAppends appends) {
+  private void recover(RegionSlot slot, KnownAppends appends, @Nullable RegionShape former) {
     if (slot.isDirect()) {
       slot.sizeWord().beginEpoch(Long.MAX_VALUE, false); // it was marked so while the region moved
     }
     LentRegion region = new LentRegion(slot.inode(), slot, host, clock, appends);
     recoverMemory(region, slot.inode());
+    if (former != null) {
+      region.shape().succeed(former);
+    }
     copies.put(slot.inode(), new Held(region, NodeId.NONE));
   }
 
@@ -250,13 +253,14 @@ public final class BackupReplicas {
       seen.region.role().become(Role.UNDECIDED);
       LentRegion region = new LentRegion(inode, slot, context, clock, appends);
       recoverMemory(region, inode);
+      region.shape().succeed(seen.region.shape());
       publish.accept(region);
       copies.remove(inode);
       return region;
     } catch (FsException e) {
       seen.region.handOn();
       slot.setState(Slot.IS_COPY);
-      recover(slot, appends); // tried again soon
+      recover(slot, appends, seen.region.shape()); // tried again soon
       throw e;
     }
   }

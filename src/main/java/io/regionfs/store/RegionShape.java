@@ -30,6 +30,11 @@ public final class RegionShape {
     return keepBeyondSize;
   }
 
+  /** Takes over from the object that had the same memory in another role. Nobody uses either. */
+  void succeed(RegionShape former) {
+    keepBeyondSize = former.keepBeyondSize;
+  }
+
   /** The memory that a program has reserved beyond the size. */
   public ExtentSet reservedBeyondSize() {
     ExtentSet reserved = new ExtentSet();

@@ -50,7 +50,12 @@ enum Work {
 
   /** Whether its programs use a directory and not a file. */
   boolean usesDirectory() {
-    return this == NAMES || this == REGISTERS || this == CACHED || this == FILL || this == EVICT || this == SMALL;
+    return this == NAMES
+        || this == REGISTERS
+        || this == CACHED
+        || this == FILL
+        || this == EVICT
+        || this == SMALL;
   }
 
   /** The program that does it through a mount. */

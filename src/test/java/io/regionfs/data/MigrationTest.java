@@ -97,6 +97,16 @@ class MigrationTest {
   }
 
   @Test
+  void memoryThatIsReservedBeyondTheSizeStaysOverSeveralMoves() throws Exception {
+    try (Region region = homes.regionsAt(ONE).open(INODE, ONE, true)) {
+      region.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, 0, 1 << 16);
+    }
+    assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+    assertThat(homes.move(INODE, TWO, THREE)).isEmpty();
+    assertThat(homes.regionsAt(THREE).stat(INODE, THREE).allocatedBytes()).isEqualTo(1 << 16);
+  }
+
+  @Test
   void aPlainFileIsWrittenInTheMiddleOfItsMove() throws Exception {
     syncBackup();
     byte[] near = RegionBytes.pattern(100_000, 2);
