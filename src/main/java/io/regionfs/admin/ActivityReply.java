@@ -16,6 +16,7 @@ public record ActivityReply(
     long time,
     List<Host> hosts,
     List<FileUse> files,
+    List<CacheUse> caches,
     NodeStatus.Service metadata,
     @Nullable Map<String, Long> hurtFiles,
     List<NodeStatus.Trouble> trouble) {
@@ -27,6 +28,8 @@ public record ActivityReply(
    * @param state up, silent or down
    * @param copies how many backups of other hosts' files it has; {@code usedBytes} includes their
    *     {@code copyBytes}
+   * @param cachedFiles how many cached replicas it has, with {@code cachedBytes} of otherwise free
+   *     memory
    */
   public record Host(
       long id,
@@ -39,6 +42,8 @@ public record ActivityReply(
       long files,
       long copies,
       long copyBytes,
+      long cachedFiles,
+      long cachedBytes,
       long passthroughFiles,
       long pageCacheHits,
       long pageCacheMisses,
@@ -71,6 +76,8 @@ public record ActivityReply(
           files,
           copies,
           copyBytes,
+          cachedFiles,
+          cachedBytes,
           passthroughFiles,
           pageCacheHits,
           pageCacheMisses,
@@ -101,7 +108,12 @@ public record ActivityReply(
   /** The memory of a file. The path is null if it is not known. */
   public record FileMemory(long inode, @Nullable String path, long bytes) {}
 
-  /** How a host uses a file. The path is null if it is not known. */
+  /**
+   * How a host uses a file. The path is null if it is not known.
+   *
+   * @param storedAt the hosts of its parts and their copies; empty: none, or not known
+   * @param cachedAt the hosts that have a whole cached replica
+   */
   public record FileUse(
       String host,
       long inode,
@@ -109,5 +121,8 @@ public record ActivityReply(
       double reads,
       double writes,
       long readBytes,
-      long writtenBytes) {}
+      long writtenBytes,
+      double opens,
+      List<String> storedAt,
+      List<String> cachedAt) {}
 }

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param homeCalls the calls that this home has answered, by kind and in total. One-sided reads and
  *     writes are not calls
+ * @param caches of the whole cluster, like {@code hotFiles}
  * @param nodes empty if the metadata service does not answer
  * @param hurtFiles how many are degraded, away and lost; empty if that is not known
  */
@@ -21,6 +22,8 @@ public record NodeStatus(
     @Nullable Copies copies,
     Map<String, Long> homeCalls,
     @Nullable PageCache pageCache,
+    List<CacheUse> caches,
+    List<ActivityReply.FileUse> hotFiles,
     List<HostMessages.Host> nodes,
     Service metadata,
     @Nullable Map<String, Long> hurtFiles,

@@ -33,6 +33,11 @@ final class StatusText {
     mount(status, out);
     memory(status, out);
     line(out, "data calls", calls(status.homeCalls()));
+    status.hotFiles().forEach(file -> line(out, "hot file", CacheText.sentence(file)));
+    if (!status.caches().isEmpty()) {
+      out.println();
+      CacheText.table(status.caches(), title -> title).lines(screen).forEach(out::println);
+    }
     if (!status.nodes().isEmpty()) {
       out.println();
       hosts(status.nodes()).lines(screen).forEach(out::println);

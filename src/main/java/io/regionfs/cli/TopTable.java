@@ -17,7 +17,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
 import java.util.function.IntFunction;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
@@ -66,7 +65,7 @@ final class TopTable {
   }
 
   /**
-   * @param skip how many hosts and files are left out at the beginning
+   * @param skip how many hosts, caches and files are left out at the beginning
    */
   static List<Line> of(
       ActivityReply report, Order order, boolean reverse, int skip, Screen screen) {
@@ -75,6 +74,13 @@ final class TopTable {
     table.summary(report, hosts);
     hosts.sort(comparator(order, reverse));
     table.hosts(hosts, skip);
+    if (!report.caches().isEmpty()) {
+      table.plain("");
+      table.add(
+          CacheText.table(report.caches(), title -> title.toUpperCase(Locale.ROOT)),
+          skip,
+          row -> Style.PLAIN);
+    }
     List<ActivityReply.FileUse> files = report.files();
     if (!files.isEmpty()) {
       table.files(files, skip);
@@ -195,6 +201,8 @@ final class TopTable {
             figure("B/s"),
             figure("WRITES/s"),
             figure("B/s"),
+            figure("OPENS/s").optional(1),
+            text("AT").optional(2),
             text("BUSIEST FILES"));
     for (ActivityReply.FileUse file : files) {
       table.row(
@@ -203,7 +211,9 @@ final class TopTable {
           bytes(file.readBytes()),
           count(file.writes()),
           bytes(file.writtenBytes()),
-          Objects.requireNonNullElse(file.path(), "inode " + file.inode()));
+          count(file.opens()),
+          CacheText.briefPlace(file),
+          CacheText.name(file));
     }
     plain("");
     add(table, skip, row -> Style.PLAIN);

@@ -75,6 +75,8 @@ final class StatusReport {
         copies(health),
         homeCalls(),
         new NodeStatus.PageCache(cache.enabled(), cache.hits(), cache.misses(), cache.recalls()),
+        health.caches(),
+        health.hotFiles(),
         answer.nodes(),
         answer.service(),
         health.hurtFiles(),

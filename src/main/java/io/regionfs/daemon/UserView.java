@@ -1,6 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.admin.ActivityReply;
+import io.regionfs.admin.CacheUse;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ControlServer;
@@ -70,6 +71,7 @@ record UserView(
         all.time(),
         all.hosts().stream().map(ActivityReply.Host::withoutFiles).toList(),
         all.metadata().reachable() ? visible(all.files(), paths) : List.of(),
+        visibleCaches(all, paths),
         all.metadata(),
         all.hurtFiles(),
         all.trouble());
@@ -84,6 +86,17 @@ record UserView(
     } catch (FsException e) {
       LOG.debug("The rights to the busiest files are not known", e);
       return List.of(); // the rest of the reply says what is wrong
+    }
+  }
+
+  private static List<CacheUse> visibleCaches(ActivityReply all, UserPaths paths) {
+    try {
+      return all.caches().stream()
+          .filter(cache -> cache.directory() == null || paths.maySee(bytes(cache.directory())))
+          .toList();
+    } catch (FsException e) {
+      LOG.debug("The rights to the directories of caches are not known", e);
+      return List.of();
     }
   }
 

@@ -19,6 +19,7 @@ import io.regionfs.proto.FileCountsQuery;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FilesAtQuery;
+import io.regionfs.proto.InodeList;
 import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
@@ -32,6 +33,7 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -573,6 +575,13 @@ public final class MetadataClient implements Metadata {
   @Override
   public EvictionCalls evictions() {
     return evictions;
+  }
+
+  /** For reports: disturbs no node, and leaves out files that the service does not have yet. */
+  public List<Attributes> committedAttributes(Collection<Long> inodes) {
+    Query.Builder query =
+        Query.newBuilder().setCommittedAttributes(InodeList.newBuilder().addAllInodes(inodes));
+    return ask(query).getOpened().getAttributesList().stream().map(Messages::attributes).toList();
   }
 
   /** The directories that evict. An older service has none. */

@@ -14,12 +14,10 @@ import io.regionfs.proto.ActivityQuery;
 import io.regionfs.proto.ActivitySample;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileMemory;
-import io.regionfs.proto.FileUse;
 import io.regionfs.proto.Requests;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -32,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ActivityReport implements AutoCloseable {
   private static final Duration FRESH = Duration.ofSeconds(5);
+
+  /** How many of the busiest files status and the metrics show. */
+  private static final int HOT_FILES = 3;
 
   private final ClusterActivity cluster;
   private final KnownPeers peers;
@@ -65,11 +66,12 @@ public final class ActivityReport implements AutoCloseable {
                 .setMostFiles(files)
                 .build());
     NodeStatus.Service service = metadata.get();
-    ClusterHealth health = health(hosts, service, List.of());
+    ClusterHealth health = health(hosts, service, List.of(), files);
     return new ActivityReply(
         System.currentTimeMillis(),
         hosts.stream().map(ActivityReport::host).toList(),
-        busiest(hosts, files),
+        health.hotFiles(),
+        health.caches(),
         service,
         health.hurtFiles(),
         health.troubles());
@@ -86,16 +88,24 @@ public final class ActivityReport implements AutoCloseable {
    */
   public ClusterHealth health(NodeStatus.Service service, List<NodeId> counted) {
     List<ClusterNode> nodes = service.reachable() ? peers.freshNodes() : peers.lastNodes();
-    return health(cluster.ask(nodes, ActivityQuery.getDefaultInstance()), service, counted);
+    ActivityQuery query = ActivityQuery.newBuilder().setMostBusyFiles(HOT_FILES).build();
+    return health(cluster.ask(nodes, query), service, counted, HOT_FILES);
   }
 
   private ClusterHealth health(
-      List<ClusterActivity.Host> hosts, NodeStatus.Service service, List<NodeId> counted) {
+      List<ClusterActivity.Host> hosts,
+      NodeStatus.Service service,
+      List<NodeId> counted,
+      int hotFiles) {
     List<NodeId> asked = new ArrayList<>(counted);
     asked.addAll(HurtFiles.suspects(hosts));
     FileGroups groups = service.reachable() ? peers.fileCounts(asked) : null;
     HurtFiles files = groups == null ? null : new HurtFiles(hosts, groups);
-    return new ClusterHealth(troubles.of(hosts, files, service), files);
+    return new ClusterHealth(
+        troubles.of(hosts, files, service),
+        files,
+        new CacheReport(peers).of(hosts, groups != null),
+        new HotFiles(cluster, peers).of(hosts, hotFiles, groups != null));
   }
 
   /** Asks all living nodes for the reads and writes of their programs in the last second. */
@@ -146,6 +156,8 @@ public final class ActivityReport implements AutoCloseable {
         activity.getFiles(),
         activity.getBackupFiles(),
         activity.getBackupBytes(),
+        activity.getCachedReplicas().getFiles(),
+        activity.getCachedReplicas().getBytes(),
         activity.getPassthroughFiles(),
         activity.getPageCacheHits(),
         activity.getPageCacheMisses(),
@@ -165,7 +177,7 @@ public final class ActivityReport implements AutoCloseable {
         (long) requests.getMostMicros());
   }
 
-  private static double tenths(double rate) {
+  static double tenths(double rate) {
     return Math.round(rate * 10) / 10.0;
   }
 
@@ -174,37 +186,8 @@ public final class ActivityReport implements AutoCloseable {
   }
 
   /** Null if it is not known. Linux gives names no encoding; what is not UTF-8 is replaced. */
-  private static @Nullable String path(ByteString path) {
+  static @Nullable String path(ByteString path) {
     return path.isEmpty() ? null : path.toStringUtf8();
-  }
-
-  private static List<ActivityReply.FileUse> busiest(List<ClusterActivity.Host> hosts, int most) {
-    record Used(String host, FileUse file) {
-      double weight() {
-        return (file.getReads() + file.getWrites()) * 4096
-            + file.getReadBytes()
-            + file.getWrittenBytes();
-      }
-    }
-    List<Used> all = new ArrayList<>();
-    for (ClusterActivity.Host host : hosts) {
-      if (host.activity() != null) {
-        host.activity().getBusiestList().forEach(f -> all.add(new Used(host.node().name(), f)));
-      }
-    }
-    all.sort(Comparator.comparingDouble(Used::weight).reversed());
-    return all.stream().limit(most).map(used -> use(used.host, used.file)).toList();
-  }
-
-  private static ActivityReply.FileUse use(String host, FileUse file) {
-    return new ActivityReply.FileUse(
-        host,
-        file.getInode(),
-        path(file.getPath()),
-        tenths(file.getReads()),
-        tenths(file.getWrites()),
-        (long) file.getReadBytes(),
-        (long) file.getWrittenBytes());
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.regionfs.monitor;
 
+import io.regionfs.admin.ActivityReply;
+import io.regionfs.admin.CacheUse;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.model.FileHealth;
 import java.util.List;
@@ -8,11 +10,15 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is wrong in the cluster at one moment.
+ * What is wrong in the cluster at one moment, and how its caches do.
  *
  * @param files null if the metadata service has not counted them
  */
-public record ClusterHealth(List<NodeStatus.Trouble> troubles, @Nullable HurtFiles files) {
+public record ClusterHealth(
+    List<NodeStatus.Trouble> troubles,
+    @Nullable HurtFiles files,
+    List<CacheUse> caches,
+    List<ActivityReply.FileUse> hotFiles) {
   /** The names under which reports and metrics count hurt files. */
   static final Map<String, FileHealth> COUNTED =
       Map.of("degraded", FileHealth.DEGRADED, "away", FileHealth.AWAY, "lost", FileHealth.LOST);

@@ -8,6 +8,7 @@ import io.regionfs.proto.FileGroups;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,6 +63,15 @@ public final class KnownPeers {
       return impatient.fileCounts(nodes);
     } catch (FsException e) {
       return null;
+    }
+  }
+
+  /** The answer to a question about a list; empty if the service does not answer it. */
+  <T> List<T> listOrNothing(Function<MetadataClient, List<T>> question) {
+    try {
+      return question.apply(impatient);
+    } catch (FsException e) {
+      return List.of();
     }
   }
 

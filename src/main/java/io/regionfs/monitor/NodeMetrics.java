@@ -78,6 +78,9 @@ public final class NodeMetrics {
                 health,
                 h -> total(h.get().files(), kind),
                 Tags.of("state", state)));
+    if (registry instanceof PrometheusMeterRegistry prometheus) {
+      prometheus.getPrometheusRegistry().register(new CacheMetrics(health::get));
+    }
   }
 
   private static double total(@Nullable HurtFiles files, FileHealth kind) {

@@ -22,7 +22,9 @@ class TopTableTest {
              "reads": {"rate": 200000.0, "meanMicros": 5}, "readBytes": 9},
             {"name": "c", "state": "down"}],
            "files": [{"host": "a", "inode": 5, "path": "/x\\u001b[31m\\ny\\u202e<b>", "reads": 1.0},
-                     {"host": "a", "inode": 6, "path": null}],
+                     {"host": "a", "inode": 6, "path": null, "storedAt": ["b"], "cachedAt": ["a", "c"]}],
+               "caches": [{"kind": "evicting", "directory": "/cc", "hits": 199, "misses": 1, "evictions": 12},
+                          {"kind": "replicas", "directory": null}],
            "trouble": [{"host": "c", "text": "is down", "cure": "mount there"}]}
           """),
           ActivityReply.class);
@@ -68,6 +70,14 @@ class TopTableTest {
     List<String> lines = texts(TopTable.Order.NAME, false, 0);
     assertThat(lines).anySatisfy(line -> assertThat(line).endsWith("/x\\u001b[31m\\ny\\u202e<b>"));
     assertThat(lines).anySatisfy(line -> assertThat(line).endsWith("inode 6"));
+  }
+
+  @Test
+  void cachesHaveHitRatesAndHotFilesTheirHosts() {
+    assertThat(texts(TopTable.Order.NAME, false, 0))
+        .anySatisfy(line -> assertThat(line).containsSubsequence("199", "99%", "12", "/cc"))
+        .anySatisfy(line -> assertThat(line).endsWith("cached replicas"))
+        .anySatisfy(line -> assertThat(line).containsSubsequence("b +2 cached", "inode 6"));
   }
 
   @Test

@@ -79,7 +79,7 @@ class BrowserIT {
               "<code>--state-dir</code>",
               "<code>regionfs find --away</code>",
               "<code>regionfs host forget 'a b'</code>")
-          .contains("Reads/s", "Read throughput")
+          .contains("Reads/s", "Read throughput", ">75%<", "host-2; cached at host-1")
           .doesNotContain("Read/s", "<img", "does not answer: what you see");
     }
   }

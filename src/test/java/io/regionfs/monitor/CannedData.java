@@ -1,5 +1,7 @@
 package io.regionfs.monitor;
 
+import io.regionfs.admin.ActivityReply;
+import io.regionfs.admin.CacheUse;
 import io.regionfs.admin.Json;
 import java.util.ArrayList;
 import java.util.List;
@@ -8,6 +10,12 @@ import java.util.Map;
 /** Two hosts, of which one is down, and a file whose name tries to be a part of the page. */
 final class CannedData implements WebPage.Source {
   static final String FILE = "/a \"b\" 'c'\n<img src=x onerror=document.title='broken'>";
+
+  static final ActivityReply.FileUse USE =
+      new ActivityReply.FileUse(
+          "host-1", 5, FILE, 1234, 0, 5 << 20, 0, 2, List.of("host-2"), List.of("host-1"));
+  static final CacheUse CACHE =
+      new CacheUse(CacheUse.EVICTING, FILE, 7, 1 << 20, 3, 1, 9L, 0L, null);
 
   private static final String CURE =
       "mount with --state-dir, see 'regionfs find --away', or run: regionfs host forget 'a b'";
@@ -35,42 +43,32 @@ final class CannedData implements WebPage.Source {
             Map.entry("writtenBytes", 0),
             Map.entry("largest", List.of(Map.of("inode", 5, "path", FILE, "bytes", 1 << 28))));
     Map<String, Object> down = Map.of("name", "host-2", "state", "down", "address", "10.0.0.2:1");
-    Map<String, Object> file =
-        Map.of(
-            "host",
-            "host-1",
-            "inode",
-            5,
-            "path",
-            FILE,
-            "reads",
-            1234.0,
-            "writes",
-            0.0,
-            "readBytes",
-            5 << 20,
-            "writtenBytes",
-            0);
     Map<String, Object> replica =
         Map.of("id", 1, "address", "10.0.0.1:7470", "reachable", true, "leads", true);
     return Json.write(
         Map.of(
-            "time", 1_800_000_000_000L,
-            "hosts", List.of(host, down),
-            "files", List.of(file),
+            "time",
+            1_800_000_000_000L,
+            "hosts",
+            List.of(host, down),
+            "files",
+            List.of(USE),
+            "caches",
+            List.of(CACHE),
             "metadata",
-                Map.of(
-                    "reachable",
-                    true,
-                    "inodes",
-                    7,
-                    "locks",
-                    0,
-                    "term",
-                    3,
-                    "replicas",
-                    List.of(replica)),
-            "trouble", List.of(Map.of("host", "host-2", "text", "is <b>down</b>", "cure", CURE))));
+            Map.of(
+                "reachable",
+                true,
+                "inodes",
+                7,
+                "locks",
+                0,
+                "term",
+                3,
+                "replicas",
+                List.of(replica)),
+            "trouble",
+            List.of(Map.of("host", "host-2", "text", "is <b>down</b>", "cure", CURE))));
   }
 
   @Override

@@ -4,11 +4,28 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.regionfs.admin.CacheUse;
 import io.regionfs.fuse.activity.RequestCounts;
 import io.regionfs.fuse.protocol.Opcode;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class NodeMetricsTest {
+  @Test
+  void cachesAndHotFilesHaveLabels() {
+    PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+    List<CacheUse> caches = List.of(CannedData.CACHE, CannedData.CACHE);
+    new NodeMetrics(registry)
+        .observeHealth(() -> new ClusterHealth(List.of(), null, caches, List.of(CannedData.USE)));
+
+    assertThat(registry.scrape())
+        .containsPattern("regionfs_cache_evictions_total\\{directory=.*,kind=\"evicting\"} 9.0")
+        .contains(
+            "regionfs_hot_file_requests{cached_at=\"host-1\",inode=\"5\",stored_at=\"host-2\",used_by=\"host-1\"} 1236.0")
+        .doesNotContain("regionfs_cache_losses_total{");
+    registry.close();
+  }
+
   @Test
   void requestsAreAHistogramForPrometheus() {
     PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);

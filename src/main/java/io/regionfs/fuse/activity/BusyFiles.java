@@ -7,10 +7,10 @@ import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.LongSupplier;
 
 /**
- * Estimates which files are read and written most. Its memory is fixed, so it counts only some
- * files: a file takes a slot over when it is used more than the file that has the slot. A file may
- * be missing or have been used more than shown, but never less. Safe for use by many threads, which
- * take no lock.
+ * Estimates which files are opened, read and written most. Its memory is fixed, so it counts only
+ * some files: a file takes a slot over when it is used more than the file that has the slot. A file
+ * may be missing or have been used more than shown, but never less. Safe for use by many threads,
+ * which take no lock.
  */
 public final class BusyFiles {
   /** Each file can be in this many slots, which follow each other. */
@@ -29,7 +29,8 @@ public final class BusyFiles {
   private static final int READ_BYTES = 3;
   private static final int WRITES = 4;
   private static final int WRITTEN_BYTES = 5;
-  private static final int FIELDS = 6;
+  private static final int OPENS = 6;
+  private static final int FIELDS = 8; // opens have no bytes, but are counted like the others
 
   private final LongSupplier clock;
 
@@ -38,9 +39,14 @@ public final class BusyFiles {
 
   /** How a file was used, per second. */
   public record Use(
-      long inode, double reads, double readBytes, double writes, double writtenBytes) {
+      long inode,
+      double reads,
+      double readBytes,
+      double writes,
+      double writtenBytes,
+      double opens) {
     double weight() {
-      return (reads + writes) * REQUEST_BYTES + readBytes + writtenBytes;
+      return (reads + writes + opens) * REQUEST_BYTES + readBytes + writtenBytes;
     }
   }
 
@@ -76,6 +82,11 @@ public final class BusyFiles {
 
   void written(long inode, long bytes) {
     used(inode, WRITES, bytes);
+  }
+
+  /** Of a file that the kernel reads itself or has cached, nothing else is seen. */
+  void opened(long inode) {
+    used(inode, OPENS, 0);
   }
 
   private void used(long inode, int requests, long bytes) {
@@ -148,7 +159,9 @@ public final class BusyFiles {
       long count = period.get(slot, field) + (other < 0 ? 0 : earlier.get(other, field));
       sums[field] = count / seconds;
     }
-    files.add(new Use(inode, sums[READS], sums[READ_BYTES], sums[WRITES], sums[WRITTEN_BYTES]));
+    files.add(
+        new Use(
+            inode, sums[READS], sums[READ_BYTES], sums[WRITES], sums[WRITTEN_BYTES], sums[OPENS]));
   }
 
   private static int find(Period period, long inode) {

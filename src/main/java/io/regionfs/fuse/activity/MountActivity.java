@@ -70,6 +70,7 @@ public final class MountActivity {
     }
     switch (opcode) {
       case Opcode.READ -> files.read(in.node().value(), out.dataBytes());
+      case Opcode.OPEN -> files.opened(in.node().value());
       case Opcode.WRITE -> files.written(in.node().value(), in.int32(Write.SIZE));
       default -> {
         if (name != null && name.length > 0) {

@@ -2,16 +2,21 @@ package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.model.Errno;
+import io.regionfs.proto.AttributesList;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.InodeList;
 import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.LookupQuery;
 import io.regionfs.proto.NameList;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
+import java.util.Objects;
 
 /** Answers queries from the state, without changing it. */
 final class Queries {
+  private static final int MOST_ATTRIBUTES = 1_000;
+
   private final Inodes inodes;
   private final LockCommands locks;
   private final ExportCommands exports;
@@ -28,6 +33,7 @@ final class Queries {
     return switch (query.getQueryCase()) {
       case LOOKUP -> lookup(query.getLookup());
       case ATTRIBUTES_OF -> attributes(query.getAttributesOf());
+      case COMMITTED_ATTRIBUTES -> attributes(query.getCommittedAttributes());
       case LIST -> list(query.getList());
       case LINK_TARGET_OF -> linkTarget(query.getLinkTargetOf());
       case XATTR -> xattr(query.getXattr());
@@ -61,6 +67,16 @@ final class Queries {
   private Reply attributes(long id) {
     Inode inode = inodes.find(id);
     return inode == null ? FixedReplies.NO_SUCH_INODE : FixedReplies.attributes(inode);
+  }
+
+  private Reply attributes(InodeList wanted) {
+    AttributesList.Builder found = AttributesList.newBuilder();
+    wanted.getInodesList().stream()
+        .limit(MOST_ATTRIBUTES)
+        .map(inodes::find)
+        .filter(Objects::nonNull)
+        .forEach(inode -> found.addAttributes(inode.attributes()));
+    return Reply.newBuilder().setOpened(found).build();
   }
 
   private Reply list(ListQuery list) {

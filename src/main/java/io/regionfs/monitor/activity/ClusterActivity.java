@@ -80,6 +80,13 @@ public final class ClusterActivity implements AutoCloseable {
 
   /** Asks the living ones of these nodes, all at once. Keeps their order. */
   public List<Host> ask(List<ClusterNode> nodes, ActivityQuery query) {
+    List<Host> hosts = askSome(nodes, query);
+    closeOthers(nodes);
+    return hosts;
+  }
+
+  /** As {@link #ask}, but the connections to other nodes stay. */
+  public List<Host> askSome(List<ClusterNode> nodes, ActivityQuery query) {
     Request request = Request.newBuilder().setClientId(1).setActivity(query).build();
     List<CompletableFuture<Host>> answers = new ArrayList<>();
     for (ClusterNode node : nodes) {
@@ -88,9 +95,7 @@ public final class ClusterActivity implements AutoCloseable {
               ? CompletableFuture.supplyAsync(() -> ask(node, request), threads)
               : CompletableFuture.completedFuture(new Host(node, null, "")));
     }
-    List<Host> hosts = answers.stream().map(CompletableFuture::join).toList();
-    closeOthers(nodes);
-    return hosts;
+    return answers.stream().map(CompletableFuture::join).toList();
   }
 
   private Host ask(ClusterNode node, Request request) {

@@ -14,6 +14,7 @@ import io.regionfs.proto.Activity;
 import io.regionfs.proto.ActivityQuery;
 import io.regionfs.proto.FileMemory;
 import io.regionfs.proto.FileUse;
+import io.regionfs.proto.ReplicaCounts;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.replication.Replicator;
@@ -21,6 +22,7 @@ import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.store.BackupReplicas;
+import io.regionfs.store.CacheStatus;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentStatus;
 import io.regionfs.threads.DaemonThreads;
@@ -142,9 +144,24 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         .setTrouble(trouble.get())
         .addAllLost(replicator.inventory().lost())
         .setUncopiedFiles(replicator.uncopiedRegionCount())
-        .addAllBusiest(busiest(files))
+        .addAllBusiest(busiest(Math.max(files, Math.min(MOST_FILES, query.getMostBusyFiles()))))
+        .setCachedReplicas(counts(lent.cached().status()))
+        .addAllCached(query.getCachedOfList().stream().filter(this::isCached).toList())
         .addAllHistory(log.history(query.getHistorySeconds(), System.nanoTime()))
         .build();
+  }
+
+  private boolean isCached(long inode) {
+    return lent.cached().wholeRegion(new InodeId(inode)) != null;
+  }
+
+  private static ReplicaCounts.Builder counts(CacheStatus cache) {
+    return ReplicaCounts.newBuilder()
+        .setFiles(cache.files())
+        .setBytes(cache.bytes())
+        .setHits(cache.hits())
+        .setMisses(cache.misses())
+        .setEvictions(cache.evictions());
   }
 
   private List<FileUse> busiest(int most) {
@@ -159,6 +176,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         .setWrites((float) file.writes())
         .setReadBytes((float) file.readBytes())
         .setWrittenBytes((float) file.writtenBytes())
+        .setOpens((float) file.opens())
         .build();
   }
 

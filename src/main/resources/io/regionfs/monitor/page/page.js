@@ -136,7 +136,24 @@ function showHost(card, host) {
     const {rate, meanMicros} = host[kind];
     line(`${Format.count(rate)} ${kind}/s`, `${Format.bytes(bytes)}/s`, rate > 0 && Format.time(meanMicros));
   }
+  if (host.cachedFiles > 0) line(Format.of(host.cachedFiles, 'cached replica'), Format.bytes(host.cachedBytes));
   if (host.passthroughFiles > 0) line(`${Format.of(host.passthroughFiles, 'file')} open by passthrough`);
+}
+
+function showCaches(caches) {
+  find('caches').hidden = caches.length === 0;
+  const rows = document.querySelector('#caches tbody');
+  rows.replaceChildren();
+  caches.forEach((cache) => {
+    const row = add(rows, 'tr');
+    add(add(row, 'td'), 'bdi', '', cache.directory === null ? 'cached replicas' : visible(cache.directory));
+    const opens = cache.hits + cache.misses;
+    add(row, 'td', '', opens === 0 ? '-' : `${Math.floor((100 * cache.hits) / opens)}%`);
+    const count = (value) => add(row, 'td', '', value === null ? '-' : Format.count(value));
+    [cache.hits, cache.misses, cache.files].forEach(count);
+    add(row, 'td', '', Format.bytes(cache.bytes));
+    [cache.evictions, cache.expired, cache.lost].forEach(count);
+  });
 }
 
 function showFiles(files) {
@@ -147,12 +164,14 @@ function showFiles(files) {
     add(add(row, 'td'), 'bdi', '', nameOf(file));
     add(row, 'td', '', file.host);
     const cell = (label, text) => (add(row, 'td', '', text).dataset.label = label);
+    cell('at', [file.storedAt.join(', '), file.cachedAt.length > 0 && `cached at ${file.cachedAt.join(', ')}`].filter(Boolean).join('; ') || '-');
+    cell('opens/s', Format.count(file.opens));
     cell('reads/s', Format.count(file.reads));
     cell('reading', `${Format.bytes(file.readBytes)}/s`);
     cell('writes/s', Format.count(file.writes));
     cell('writing', `${Format.bytes(file.writtenBytes)}/s`);
   });
-  if (files.length === 0) add(add(rows, 'tr'), 'td', 'note', 'No file was read or written in the last seconds.').colSpan = 6;
+  if (files.length === 0) add(add(rows, 'tr'), 'td', 'note', 'No file was opened, read or written in the last seconds.').colSpan = 8;
 }
 
 function showMetadata(service) {
@@ -192,6 +211,7 @@ function showNow(report) {
   // A map is measured when it is drawn, and a card has its width only when all cards are there.
   const cards = report.hosts.map(() => add(find('hosts'), 'div', 'card'));
   report.hosts.forEach((host, i) => showHost(cards[i], host));
+  showCaches(report.caches);
   showFiles(report.files);
   showMetadata(report.metadata);
 }

@@ -1,0 +1,30 @@
+package io.regionfs.admin;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How one cache of the cluster is used. A count that a kind of cache does not have is null.
+ *
+ * @param kind {@link #REPLICAS} or {@link #EVICTING}
+ * @param directory its path from the root of a mount; null for {@link #REPLICAS}
+ * @param bytes of memory
+ * @param evictions files that were given up for lack of room
+ * @param expired files that were removed by age
+ * @param lost files that were removed with their host
+ */
+public record CacheUse(
+    String kind,
+    @Nullable String directory,
+    long files,
+    long bytes,
+    long hits,
+    long misses,
+    @Nullable Long evictions,
+    @Nullable Long expired,
+    @Nullable Long lost) {
+  /** The cached replicas of all hosts. */
+  public static final String REPLICAS = "replicas";
+
+  /** A directory that makes room. */
+  public static final String EVICTING = "evicting";
+}

@@ -1,0 +1,64 @@
+package io.regionfs.monitor;
+
+import io.regionfs.admin.CacheUse;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.monitor.activity.ClusterActivity;
+import io.regionfs.proto.Activity;
+import io.regionfs.proto.EvictingDirectory;
+import io.regionfs.proto.ReplicaCounts;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.ToLongFunction;
+
+/** Sums up the caches of the cluster. What the service or a host does not tell is left out. */
+record CacheReport(KnownPeers peers) {
+  /**
+   * @param askService false if it is known to be away
+   */
+  List<CacheUse> of(List<ClusterActivity.Host> hosts, boolean askService) {
+    List<Activity> answers =
+        hosts.stream().map(ClusterActivity.Host::activity).filter(Objects::nonNull).toList();
+    List<CacheUse> caches = new ArrayList<>();
+    CacheUse replicas = replicas(answers.stream().map(Activity::getCachedReplicas).toList());
+    if (replicas.files() + replicas.hits() + replicas.misses() > 0) {
+      caches.add(replicas);
+    }
+    if (askService) {
+      peers
+          .listOrNothing(MetadataClient::evictingDirectories)
+          .forEach(one -> caches.add(evicting(one)));
+    }
+    return caches;
+  }
+
+  private static CacheUse replicas(List<ReplicaCounts> hosts) {
+    return new CacheUse(
+        CacheUse.REPLICAS,
+        null,
+        sum(hosts, ReplicaCounts::getFiles),
+        sum(hosts, ReplicaCounts::getBytes),
+        sum(hosts, ReplicaCounts::getHits),
+        sum(hosts, ReplicaCounts::getMisses),
+        sum(hosts, ReplicaCounts::getEvictions),
+        null,
+        null);
+  }
+
+  private static CacheUse evicting(EvictingDirectory directory) {
+    return new CacheUse(
+        CacheUse.EVICTING,
+        directory.getPath().toStringUtf8(),
+        directory.getFiles(),
+        directory.getBytes(),
+        directory.getHits(),
+        directory.getMisses(),
+        directory.getEvicted(),
+        directory.getExpired(),
+        directory.getLost());
+  }
+
+  private static <T> long sum(List<T> hosts, ToLongFunction<T> count) {
+    return hosts.stream().mapToLong(count).sum();
+  }
+}
