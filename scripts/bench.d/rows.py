@@ -52,7 +52,9 @@ SECTIONS = (
         "A local file is used on the host that created it, a remote file on the other host."),
     Section("sealed", "Sealed files"),
     Section("origin", "A cache in front of a directory"),
-    Section("evict", "Directories that evict"),
+    Section("evict", "Directories that make room", {
+        "evict_full_pool": "write files of 1 MiB while all memory is full, rate to an empty directory",
+        "evict_full_quota": "write files of 1 MiB while the quota is full, rate to an empty directory"}),
     Section("transfers", "Reading and writing another host's file", {
         "sequential_read": "sequential remote reads, throughput to `iperf3`",
         "sequential_write": "sequential remote writes, throughput to `iperf3`",
@@ -95,7 +97,6 @@ SECTIONS = (
     Section("key-values", "The example key-value store", {
         "key_value_gets_1": "gets of 1 client, rate to Redis",
         "key_value_gets_16": "gets of 16 clients, rate to Redis"}),
-    Section("up", "Starting a cluster"),
     Section("embedded", "A mount with its own metadata service", {
         "start_embedded": "mount",
         "creates_embedded": "files created by 8 programs",
