@@ -113,6 +113,9 @@ final class SizeChange {
           checkTurn();
           int at = position + (int) (piece.offset() - offset);
           if (piece.part() == FIRST) {
+            if (offset > size() && turn instanceof DeferredTurn) {
+              region.reserve(piece.offset(), piece.length()); // before the size moves over the gap
+            }
             turn.fill(piece.offset(), source, at, piece.length());
           } else {
             region.write(piece.offset(), source, at, piece.length());

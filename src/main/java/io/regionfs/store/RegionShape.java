@@ -13,10 +13,10 @@ public final class RegionShape {
   private final LentSlot lentSlot;
 
   /**
-   * Whether a program has reserved memory beyond the size. Such memory stays until the region
-   * shrinks. Guarded by the exclusive lock.
+   * How far a program has reserved memory. While that is beyond the size, the memory there stays
+   * until the region shrinks. Guarded by the exclusive lock.
    */
-  private boolean keepBeyondSize;
+  private long reservedTo;
 
   RegionShape(RegionSlot slot, RegionMemory memory, RegionLock lock, LentSlot lentSlot) {
     this.slot = slot;
@@ -25,14 +25,14 @@ public final class RegionShape {
     this.lentSlot = lentSlot;
   }
 
-  /** The caller holds the exclusive lock. */
+  /** The caller holds the lock. */
   public boolean keepsBeyondSize() {
-    return keepBeyondSize;
+    return reservedTo > slot.size();
   }
 
   /** Takes over from the object that had the same memory in another role. Nobody uses either. */
   void succeed(RegionShape former) {
-    keepBeyondSize = former.keepBeyondSize;
+    reservedTo = former.reservedTo;
   }
 
   /** The memory that a program has reserved beyond the size. */
@@ -40,7 +40,7 @@ public final class RegionShape {
     ExtentSet reserved = new ExtentSet();
     lock.shared();
     try {
-      if (keepBeyondSize) {
+      if (keepsBeyondSize()) {
         memory.extents().forEach(Pages.up(slot.size()), Long.MAX_VALUE, reserved::add);
       }
       return reserved;
@@ -81,7 +81,7 @@ public final class RegionShape {
   private void cut(long size) {
     memory.closeExposures(Math.min(size, slot.size()), Long.MAX_VALUE);
     memory.free(slot.shrinkTo(size), Long.MAX_VALUE);
-    keepBeyondSize = false;
+    reservedTo = 0;
   }
 
   public void truncate(long size) {
@@ -94,7 +94,7 @@ public final class RegionShape {
       PassthroughMode direct = lentSlot.direct();
       if (direct != null) {
         direct.truncate(size);
-        keepBeyondSize &= size > slot.size();
+        reservedTo = size > slot.size() ? reservedTo : 0;
         return;
       }
       long old = slot.size();
@@ -140,7 +140,9 @@ public final class RegionShape {
     boolean grows = mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE;
     lock.exclusiveToWrite();
     try {
-      keepBeyondSize |= !grows && mode != FallocateMode.PUNCH_HOLE;
+      if (!grows && mode != FallocateMode.PUNCH_HOLE) {
+        reservedTo = Math.max(reservedTo, end);
+      }
       PassthroughMode direct = lentSlot.direct();
       if (direct != null) {
         direct.allocate(mode, offset, length);
@@ -162,7 +164,6 @@ public final class RegionShape {
       }
       if (grows) {
         slot.growTo(end);
-        keepBeyondSize &= memory.extents().end() > Pages.up(slot.size());
       }
       lentSlot.touch();
       return true;
@@ -182,7 +183,7 @@ public final class RegionShape {
   private void trimOnly() {
     lock.exclusive();
     try {
-      boolean ahead = lentSlot.direct() == null && !keepBeyondSize && !lock.refusesWrites();
+      boolean ahead = lentSlot.direct() == null && !keepsBeyondSize() && !lock.refusesWrites();
       if (ahead && memory.extents().end() > Pages.up(slot.size())) {
         cut(Long.MAX_VALUE); // another host may be extending the file: its size stays
       }

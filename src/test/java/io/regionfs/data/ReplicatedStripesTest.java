@@ -6,6 +6,7 @@ import static io.regionfs.data.MovingHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
@@ -91,6 +92,20 @@ class ReplicatedStripesTest {
     homes.kill(TWO);
 
     assertThat(Arrays.mismatch(bytes.read(file, 0, 8 << 20), data)).isEqualTo(-1);
+  }
+
+  @Test
+  void aWriteBeyondTheEndThatFindsNoMemoryLeavesTheSize() {
+    bytes.write(file, 0, new byte[10]);
+    for (NodeId host : layout().hosts()) {
+      try (Region ballast = fifth.open(new InodeId(100 + host.value()), host, true)) {
+        ballast.allocate(
+            FallocateMode.ALLOCATE, 0, MovingHomes.MEMORY_BYTES - homes.usedBytes(host));
+      }
+    }
+    assertThatThrownBy(() -> bytes.write(file, 2L * STRIPE, new byte[10]))
+        .hasMessageContaining("ENOSPC");
+    assertThat(file.stat().size()).isEqualTo(10);
   }
 
   @Test
