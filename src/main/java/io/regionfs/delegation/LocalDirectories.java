@@ -13,13 +13,10 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.proto.Acquire;
-import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DelegatedPart;
-import io.regionfs.proto.DelegatedPartQuery;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
@@ -37,7 +34,6 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,9 +58,7 @@ import org.slf4j.LoggerFactory;
  *       could need it.
  *   <li>Opening a file for reading is no command. It becomes one before the file can lose a name,
  *       and before its directory is returned.
- *   <li>An existing directory is acquired by one call and its contents are fetched by another. If
- *       the service recalls something unknown to this node meanwhile, it may be in that directory.
- *       Then the node returns the directory unused.
+ *   <li>Existing directories come by {@link Acquisitions}.
  *   <li>The bytes of a file may be at another host, which outlives this one. So that host hears
  *       from the service, not from here, that a file is gone. And the service hears of a new file,
  *       and of an open for writing, before the first write.
@@ -75,13 +69,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
 
   private static final long MOST_INODES = 500_000;
 
-  /** How long calls that may concern a directory that is being acquired wait for that. */
-  private static final long ACQUIRING_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-
   private static final Duration PAUSE = Duration.ofSeconds(1);
-
-  /** When to ask a service again that does not know the command, because it is older. */
-  private static final long UNKNOWN_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   private final Service service;
   private final int node;
@@ -95,9 +83,6 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   @GuardedBy("sender.lock")
   private DelegatedNamespace names;
 
-  @GuardedBy("sender.lock")
-  private final AskingTimes asking;
-
   /**
    * Directories that were recalled before this node heard that it has them, or that an earlier
    * process of the node had.
@@ -108,42 +93,18 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   @GuardedBy("sender.lock")
   private final TreeWalks walks = new TreeWalks();
 
-  private final KnownParents parents = new KnownParents();
-
   /** How many threads are returning directories, and have not removed them from the names. */
   @GuardedBy("sender.lock")
   private int returning;
 
-  /** Null if no directory is being acquired. */
-  private volatile @Nullable Acquisition acquisition;
-
-  /** No existing directory is asked for before this time, by System.nanoTime. */
-  @GuardedBy("sender.lock")
-  private long noneBefore = System.nanoTime();
-
   private final LocalQuotas quotas;
+  private final Acquisitions acquisitions;
 
   /** Whether any directory is delegated; read without the lock. */
   private volatile boolean any;
 
   @GuardedBy("sender.lock")
   private final ServiceClock clock = new ServiceClock(InstantSource.system(), System::nanoTime);
-
-  /** The acquisition of an existing directory, which is in progress. */
-  private static final class Acquisition {
-    private final long directory;
-    private final long journal;
-    private final boolean replicated;
-
-    /** Whether the directory must be returned unused. */
-    private boolean spoiled;
-
-    private Acquisition(long directory, long journal, boolean replicated) {
-      this.replicated = replicated;
-      this.directory = directory;
-      this.journal = journal;
-    }
-  }
 
   /**
    * @param journal the paths of two files in a tmpfs
@@ -177,13 +138,15 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     this.heap = heap;
     this.service = service;
     this.regions = regions;
-    this.asking = new AskingTimes(pause);
+
     this.node = node.value();
     this.names = new DelegatedNamespace(this.node);
     this.sender =
         new CommandSender(
             service, this.node, journal, patience, new DirectoriesOfSender(), backups);
     this.quotas = new LocalQuotas(sender, new DirectoriesOfQuotas());
+    this.acquisitions =
+        new Acquisitions(service, this.node, sender, pause, new AcquiredDirectories());
   }
 
   /** Starts to send commands. Call this once. */
@@ -254,7 +217,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       boolean current = asked.getJournal() == sender.journalId() && !sender.isClosed();
       if (directory == null) {
         boolean unused = !any && !sender.returnsAny() && !sender.ledger().isReserved();
-        if (current && unused && acquisition == null) {
+        if (current && unused && !acquisitions.isInProgress()) {
           sender.renewJournal();
         }
       } else if (unknown.remove(directory.getId()) || !current) {
@@ -327,7 +290,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     if (replicated.isAvailable()) {
       sender.openBackups(needed);
     } else {
-      asking.returned(giveBack(needing), System.nanoTime());
+      acquisitions.returned(giveBack(needing));
     }
   }
 
@@ -341,130 +304,27 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
 
   @Override
   public void found(InodeId directory, InodeId inode) {
-    parents.found(directory.value(), inode.value());
+    acquisitions.found(directory.value(), inode.value());
   }
 
-  /** The directories in which an operation changes something, as far as they are known. */
-  private List<Long> changedBy(Operation operation) {
-    long inode =
-        switch (operation.getOperationCase()) {
-          case SET_ATTRIBUTES -> operation.getSetAttributes().getInode();
-          case SET_XATTR -> operation.getSetXattr().getInode();
-          case REMOVE_XATTR -> operation.getRemoveXattr().getInode();
-          case OPEN -> operation.getOpen().getWrite() ? operation.getOpen().getInode() : 0;
-          default -> 0;
-        };
-    long parent = inode == 0 ? 0 : parents.parentOf(inode);
-    return parent == 0 ? DelegatedNamespace.directoriesIn(operation) : List.of(parent);
-  }
-
-  /** The directories that this node should ask for, because it is changing them. */
-  @GuardedBy("sender.lock")
-  private Deque<Long> dueFor(Operation operation) {
-    long now = System.nanoTime();
-    Deque<Long> due = new ArrayDeque<>();
-    if (quotas.needsService(operation)) {
-      return due;
+  @SuppressWarnings("GuardedBy") // Acquisitions is called with the lock held
+  private final class AcquiredDirectories implements Acquisitions.Host {
+    @Override
+    public boolean knows(long directory) {
+      return names.knows(directory);
     }
-    for (long directory : lacksBackups(operation) ? List.<Long>of() : changedBy(operation)) {
-      if (!names.knows(directory) && asking.isDue(directory, now)) {
-        due.add(directory);
-      }
-    }
-    return due;
-  }
 
-  @GuardedBy("sender.lock")
-  private boolean mayAcquire() {
-    return acquisition == null
-        && !sender.isClosed()
-        && !sender.returnsUnused()
-        && hasRoom()
-        && !sender.isRefused()
-        && System.nanoTime() - noneBefore >= 0;
-  }
-
-  /** Asks for a directory. Releases the lock during the calls. */
-  @GuardedBy("sender.lock")
-  private void acquire(long directory) {
-    long start = System.nanoTime();
-    Acquisition mine =
-        new Acquisition(directory, sender.journalId(), sender.replicated().isAvailable());
-    acquisition = mine;
-    Acquired acquired = Acquired.getDefaultInstance();
-    DelegatedPart part = null;
-    FsException failure = null;
-    sender.lock.unlock();
-    try {
-      acquired = ask(mine);
-      part = acquired.getDirectory() == 0 ? null : contentsOf(acquired.getDirectory());
-    } catch (FsException e) {
-      failure = e;
-    } finally {
-      sender.lock.lock();
-      acquisition = null;
-      sender.progressed();
+    @Override
+    public boolean hasRoom() {
+      return LocalDirectories.this.hasRoom();
     }
-    long now = System.nanoTime();
-    if (failure != null) {
-      failed(mine, failure);
-    } else if (part == null) {
-      asking.refused(directory, TimeUnit.MILLISECONDS.toNanos(acquired.getPauseMillis()), now);
-    } else if (mine.spoiled || mine.journal != sender.journalId() || sender.isClosed()) {
-      sender.returnUnused(directory);
-    } else {
+
+    @Override
+    public void add(DelegatedPart part, long time, long callNanos) {
       names.add(part);
       any = true;
-      clock.heard(acquired.getTime(), now - start);
-      sender.progressed();
+      clock.heard(time, callNanos);
     }
-  }
-
-  private Acquired ask(Acquisition asked) {
-    Acquire.Builder acquire =
-        Acquire.newBuilder()
-            .setNode(node)
-            .setJournal(asked.journal)
-            .setDirectory(asked.directory)
-            .setReplicatesJournal(asked.replicated)
-            .setTakesAllowances(true)
-            .setKnowsSeals(true);
-    return service.send(Operation.newBuilder().setAcquire(acquire)).getAcquired();
-  }
-
-  private DelegatedPart contentsOf(long directory) {
-    DelegatedPartQuery.Builder query =
-        DelegatedPartQuery.newBuilder().setNode(node).setDirectory(directory);
-    return service.ask(Query.newBuilder().setDelegatedPart(query)).getPart();
-  }
-
-  /** It is not known whether the service has delegated the directory. */
-  @GuardedBy("sender.lock")
-  private void failed(Acquisition asked, FsException failure) {
-    LOG.debug("Directory {} was not acquired: {}", asked.directory, failure.getMessage());
-    switch (failure.errno()) {
-      case ENOSPC -> asking.refused(asked.directory, PAUSE.toNanos(), System.nanoTime());
-      case EINVAL -> noneBefore = System.nanoTime() + UNKNOWN_PAUSE_NANOS;
-      case EINTR, ETIMEDOUT, ENOTCONN -> {
-        sender.returnUnused(asked.directory);
-        throw failure; // the call to the service would fail, too
-      }
-      default -> sender.returnUnused(asked.directory);
-    }
-  }
-
-  /**
-   * Whether the caller has waited for a directory that is being acquired. A call to the service
-   * could need that directory, and it would be returned at once.
-   */
-  @GuardedBy("sender.lock")
-  private boolean hasAwaitedAcquisition(long start) {
-    long left = ACQUIRING_NANOS - (System.nanoTime() - start);
-    if (acquisition == null || left <= 0 || sender.isRefused()) {
-      return false;
-    }
-    sender.await(start, left);
-    return true;
   }
 
   // ---- answering
@@ -497,7 +357,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
 
   @Override
   public @Nullable Reply answer(Query.Builder builder) {
-    if (!any && acquisition == null) {
+    if (!any && !acquisitions.isInProgress()) {
       return null;
     }
     Query query = builder.build();
@@ -510,7 +370,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       boolean covered;
       do {
         covered = names.covers(query);
-      } while (!covered && hasAwaitedAcquisition(start));
+      } while (!covered && acquisitions.hasAwaited(start));
       boolean waitedFor = sender.isActive() && !sender.replicated().isCountedOn();
       if (covered && (waitedFor || service.isLeaseHeld())) {
         return names.query(query);
@@ -528,13 +388,16 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   public @Nullable Reply carryOut(Operation.Builder builder) {
     Operation operation = builder.build();
     makeRoom(operation);
-    if (!any && acquisition == null && changedBy(operation).isEmpty()) {
+    if (!any && !acquisitions.isInProgress() && acquisitions.changedBy(operation).isEmpty()) {
       return null;
     }
     long start = System.nanoTime();
     sender.lock();
     try {
-      Deque<Long> due = covers(operation) ? new ArrayDeque<>() : dueFor(operation);
+      Deque<Long> due =
+          covers(operation) || lacksBackups(operation) || quotas.needsService(operation)
+              ? new ArrayDeque<>()
+              : acquisitions.dueFor(operation);
       boolean allowed = true;
       while (true) {
         if (sender.isSuspended()) {
@@ -623,16 +486,16 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       sender.await(start);
       return false;
     }
-    if (!due.isEmpty() && mayAcquire()) {
-      acquire(due.remove());
+    if (!due.isEmpty() && acquisitions.mayAcquire()) {
+      acquisitions.acquire(due.remove());
       return false;
     }
     List<Long> named = names.namedBy(operation);
     if (!named.isEmpty()) {
-      asking.returned(giveBack(named), System.nanoTime());
+      acquisitions.returned(giveBack(named));
       return false;
     }
-    return !hasAwaitedAcquisition(start);
+    return !acquisitions.hasAwaited(start);
   }
 
   @GuardedBy("sender.lock")
@@ -720,11 +583,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
 
   @GuardedBy("sender.lock")
   private void recalledUnknown(long inode) {
-    Acquisition now = acquisition;
-    if (now == null) {
+    if (!acquisitions.spoil()) {
       unknown.add(inode);
-    } else {
-      now.spoiled = true;
     }
     sender.returnUnused(inode);
   }
@@ -775,10 +635,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   public void leaseLost() {
     sender.lock.lock();
     try {
-      Acquisition now = acquisition;
-      if (now != null) {
-        now.spoiled = true;
-      }
+      boolean unused = acquisitions.spoil();
       sender.suspend();
     } finally {
       sender.lock.unlock();
