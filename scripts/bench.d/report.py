@@ -337,6 +337,12 @@ def peers():
         table_row(f"   the same against iperf3's {network:,.0f} MB/s", [None] * len(limited), None, ratio, 0.7)
 
 
+def up():
+    mount, one, eight, down = (median_of(lambda r, name=name: number(f"up.{name}.{r}")) for name in ("mount", "1", "8", "down"))
+    figures["up_8_hosts"] = {"ratio": eight / mount, "at_most": 3, "up_s": eight, "mount_s": mount, "down_s": down}
+    figures["up_1_host"] = {"ratio": one / mount, "up_s": one, "mount_s": mount}
+
+
 def hosts(count):
     """Rows for a cluster of so many hosts; all figures of a node are medians over the nodes."""
     measured = loaded(f"hosts.{count}")
@@ -389,6 +395,8 @@ if there("library"):
     library()
 for count in sorted(int(name.split(".")[1]) for name in os.listdir(out) if name.startswith("hosts.") and name[6:].isdigit()):
     hosts(count)
+if there("up.done"):
+    up()
 if there("sizes"):
     for name, measured in loaded("sizes").items():
         figures[f"sizes_{name}"] = {"ratio": measured.pop("ratio"), "at_least": 0.8, **measured}

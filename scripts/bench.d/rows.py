@@ -122,6 +122,9 @@ SECTIONS = (
         "sizes_mappings": "map these files"},
         "Ratios are the speed of the last tenth of the operations to that of the first."),
     Section("hosts", "Many hosts"),
+    Section("up", "A cluster in one command", {
+        "up_8_hosts": "`up` on 8 hosts that share the processors, time to one `mount`",
+        "up_1_host": "`up` on one host, time to one `mount`"}),
     Section("rdma", "RDMA devices", {
         f"{device}_{row}": f"{device}: {text}"
         for device in ("device", "siw", "rxe")

@@ -1,6 +1,9 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.cli.up.DownCommand;
+import io.regionfs.cli.up.RunCommand;
+import io.regionfs.cli.up.UpCommand;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.FsException;
 import io.regionfs.model.Release;
@@ -58,11 +61,15 @@ public final class Main implements Runnable {
       List.of(
           CommandGroup.of(
               "Start and stop",
+              UpCommand.class,
+              DownCommand.class,
+              RunCommand.class,
               MountCommand.class,
               UmountCommand.class,
               MetaCommand.class,
               SecretCommand.class,
-              MountHelperCommand.class),
+              MountHelperCommand.class,
+              AgentCommand.class),
           CommandGroup.of(
               "Watch the cluster", StatusCommand.class, TopCommand.class, HostCommand.class),
           CommandGroup.of(

@@ -1,0 +1,48 @@
+package io.regionfs.cli;
+
+import io.regionfs.cli.up.CommandProcess;
+import io.regionfs.cli.up.agent.Agent;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The process that {@code up}, {@code down} and {@code run} start on each host. */
+@Command(name = "agent", hidden = true, description = "Used by up, down and run.")
+final class AgentCommand implements Callable<Integer>, Agent.Commands {
+  @Parameters(paramLabel = "DIR", arity = "0..1", description = "Its work directory.")
+  private @Nullable Path directory;
+
+  @Option(
+      names = "--end",
+      arity = "2",
+      paramLabel = "NUMBER",
+      description = "End the command of a 'run' that was killed: its process id and start time.")
+  private long @Nullable [] orphan;
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    if (orphan != null) {
+      CommandProcess.end(orphan[0], orphan[1]);
+    } else if (directory != null) {
+      new Agent(directory, this).serve();
+    } else {
+      return Main.WRONG_USAGE;
+    }
+    return Main.DONE;
+  }
+
+  @Override
+  public String start(List<String> arguments, Path stateDirectory) {
+    return BackgroundProcess.start(arguments, stateDirectory).remark();
+  }
+
+  @Override
+  public void detach(Path mountPoint) {
+    MountRemoval.detach(mountPoint, true);
+  }
+}

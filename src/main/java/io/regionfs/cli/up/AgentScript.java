@@ -1,0 +1,78 @@
+package io.regionfs.cli.up;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.cli.up.agent.WorkDirectory;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * The shell script that starts an agent, and the files of this program, which the script asks for
+ * on a host that has no jar of the same name and size.
+ */
+final class AgentScript {
+  private final List<Path> files = new ArrayList<>();
+  private final StringBuilder common = new StringBuilder();
+
+  /**
+   * @param stateDirectory the parent of the work directories
+   */
+  AgentScript(String stateDirectory) throws IOException {
+    Path launcher = launcher();
+    Path jar = Path.of(System.getProperty("java.class.path"));
+    common.append(variable("launcher", launcher)).append(variable("base", stateDirectory));
+    common
+        .append(variable("jar", jar.getFileName()))
+        .append(variable("jar_bytes", Files.size(jar)));
+    common.append(variable("machine", System.getProperty("os.arch").replace("amd64", "x86_64")));
+    common.append("receive_all() {\n");
+    offer(launcher, "scripts/regionfs");
+    offer(jar, "lib/" + jar.getFileName());
+    for (String library : List.of("native/libdisni.so", "native/librocksdbjni.so")) {
+      if (Files.exists(jar.resolveSibling(library))) {
+        offer(jar.resolveSibling(library), "lib/" + library);
+      }
+    }
+    common.append("}\n");
+    try (InputStream text =
+        Objects.requireNonNull(AgentScript.class.getResourceAsStream("start-agent.sh"))) {
+      common.append(new String(text.readAllBytes(), StandardCharsets.UTF_8));
+    }
+  }
+
+  /** The script {@code regionfs} that has started this process. */
+  static Path launcher() {
+    String launcher = System.getProperty("regionfs.launcher");
+    if (launcher == null) {
+      throw new CommandException("this command needs its launcher: run 'regionfs', not 'java'");
+    }
+    return Path.of(launcher);
+  }
+
+  private void offer(Path file, String target) throws IOException {
+    common.append("receive " + files.size() + " " + Files.size(file) + " " + quote(target) + "\n");
+    files.add(file);
+  }
+
+  String text(String mountPoint, String host) {
+    return variable("name", WorkDirectory.name(mountPoint, host)) + common;
+  }
+
+  Path file(int number) {
+    return files.get(number);
+  }
+
+  private static String variable(String name, Object value) {
+    return name + "=" + quote(value.toString()) + "\n";
+  }
+
+  /** Not {@code ShellWords}: dash does not know its form for control characters. */
+  private static String quote(String text) {
+    return "'" + text.replace("'", "'\\''") + "'";
+  }
+}

@@ -1,0 +1,263 @@
+package io.regionfs.cli.up;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
+import io.regionfs.cli.up.agent.AgentCall;
+import io.regionfs.cli.up.agent.ClusterPlan;
+import io.regionfs.cli.up.agent.WorkDirectory;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.model.UserInput;
+import io.regionfs.posix.Processes;
+import io.regionfs.threads.DaemonThreads;
+import java.io.Console;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** Ends a cluster of {@code up}. */
+@Command(
+    name = "down",
+    sortOptions = false,
+    description = {
+      "End a filesystem of 'up' on all its hosts, and delete its files.",
+      "%nIt says which files are lost, and on a terminal it asks first. No process, mount, memory or"
+          + " secret is left. The hosts are known in a Slurm job, where 'up' ran, and on the hosts"
+          + " themselves; elsewhere name them all.%n"
+    },
+    footer = {
+      "%nExamples:",
+      "  regionfs down /mnt/regions",
+      "  regionfs down /mnt/regions --stage-out ~/results   keep the files",
+      "  regionfs down /mnt/regions --dry-run               what would be lost?"
+    })
+public final class DownCommand implements Callable<Integer> {
+  private static final AgentCall.Contents UNKNOWN = new AgentCall.Contents(0, 0, false);
+  private static final AgentCall.Contents NONE = new AgentCall.Contents(0, 0, true);
+
+  @Spec private @Nullable CommandSpec spec;
+  @Mixin private final HostOptions hosts = new HostOptions();
+
+  @Option(
+      names = "--stage-out",
+      paramLabel = "DIR",
+      description =
+          "First copy all files into this directory, on all hosts in parallel. If that fails, the"
+              + " cluster stays up. Default: the --stage-out of 'up'.")
+  private @Nullable Path stageOut;
+
+  @Option(
+      names = "--discard",
+      description = "Delete the files without asking, and stage nothing out.")
+  private boolean discard;
+
+  @Option(names = "--dry-run", description = "Only say what would be lost.")
+  private boolean dryRun;
+
+  @Option(names = "--json", description = "Print one JSON object.")
+  private boolean json;
+
+  private record Report(
+      String mountPoint,
+      List<String> hosts,
+      boolean removed,
+      @Nullable String stageOut,
+      AgentCall.Contents lost) {}
+
+  @Override
+  public Integer call() throws IOException {
+    CommandSpec command = Objects.requireNonNull(spec);
+    String mountPoint = hosts.mountPoint();
+    Optional<ClusterPlan> noted = WorkDirectory.knownPlan(mountPoint);
+    List<String> named;
+    Set<String> asked = new LinkedHashSet<>();
+    try {
+      named = hosts.named();
+      asked.addAll(named.isEmpty() ? hosts.job().hosts() : named);
+      if (stageOut != null && discard) {
+        throw new IllegalArgumentException("--stage-out and --discard exclude each other");
+      }
+      stageOut = stageOut == null ? null : Staging.directory("--stage-out", stageOut, mountPoint);
+    } catch (IllegalArgumentException e) {
+      throw new ParameterException(command.commandLine(), e.getMessage(), e);
+    }
+    List<String> first = List.copyOf(asked);
+    Optional<ClusterPlan> fallback = named.isEmpty() ? noted : Optional.empty();
+    fallback.ifPresent(plan -> asked.addAll(plan.hosts()));
+    if (asked.isEmpty()) {
+      throw new CommandException(
+          "this host knows no cluster of 'up' at %s: name its hosts with --hosts, or use 'regionfs umount' for a single mount"
+              .formatted(mountPoint));
+    }
+    ClusterPlan.Access access = hosts.access(noted);
+    Launcher launcher = new Launcher(hosts.jobOfSteps(), access.sshConfig());
+    Reporter reporter = new Reporter(command);
+    return Interruptible.run(
+        reporter,
+        () -> {
+          Report report;
+          try (Agents agents =
+              new Agents(launcher, access.stateDirectory(), mountPoint, reporter)) {
+            Survey survey = Survey.of(agents, asked);
+            Optional<ClusterPlan> plan =
+                survey.clusterOn(first).or(() -> fallback.flatMap(one -> survey.cluster(one.id())));
+            if (plan.isPresent()) {
+              checkIsMeant(plan.get(), survey, named, launcher.job());
+              report = end(plan.get(), survey, agents);
+            } else {
+              agents.check(survey.unreachable());
+              report = new Report(mountPoint, List.of(), false, null, NONE);
+            }
+            if (!dryRun) {
+              forget(survey, plan);
+            }
+          }
+          print(report, command.commandLine().getOut());
+          return 0;
+        });
+  }
+
+  private static void checkIsMeant(
+      ClusterPlan plan, Survey survey, List<String> named, Launcher.Job job) {
+    if (!job.id().isEmpty() && !plan.job().isEmpty() && !plan.job().equals(job.id())) {
+      throw new CommandException(
+          plan.mountPoint() + " belongs to job " + plan.job() + ", and ends with it");
+    }
+    List<String> members = survey.hostsOf(plan.id());
+    if (!named.isEmpty() && !named.containsAll(members)) {
+      throw new CommandException(
+          "'down' ends the whole cluster, so name all its hosts: %s. One host leaves with 'regionfs umount --drain'"
+              .formatted(String.join(",", members)));
+    }
+  }
+
+  private Report end(ClusterPlan plan, Survey survey, Agents agents) throws InterruptedException {
+    List<String> members = survey.hostsOf(plan.id());
+    List<String> running = survey.running(members);
+    String target = stageOut != null ? stageOut.toString() : discard ? null : plan.stageOut();
+    AgentCall.Contents lost = target == null ? count(running, agents) : NONE;
+    if (dryRun) {
+      agents.reporter().say(survey.unreachableOf(plan.hosts()));
+      return new Report(plan.mountPoint(), members, false, target, lost);
+    }
+    if (target != null) {
+      stageOut(plan, Path.of(target), running, agents);
+    } else if (!lost.equals(NONE)) {
+      confirm(text(lost) + " in " + plan.mountPoint() + " will be lost", agents.reporter());
+    }
+    Map<String, String> failures = new LinkedHashMap<>(survey.unreachableOf(plan.hosts()));
+    failures.putAll(
+        agents.each("unmounting", members, AgentCall.REMOVE, host -> Agents.NOTHING).failures());
+    if (!failures.isEmpty()) {
+      agents.reporter().say(failures);
+      throw new CommandException(
+          "%s is down, except on %s: run 'regionfs down --discard' again when that is mended"
+              .formatted(plan.mountPoint(), Reporter.some(failures.keySet())));
+    }
+    return new Report(plan.mountPoint(), members, true, target, lost);
+  }
+
+  private static AgentCall.Contents count(List<String> running, Agents agents)
+      throws InterruptedException {
+    List<String> one = running.stream().limit(1).toList();
+    return agents
+        .each("counting files", one, AgentCall.COUNT, host -> Agents.NOTHING)
+        .replies()
+        .values()
+        .stream()
+        .findFirst()
+        .orElse(UNKNOWN);
+  }
+
+  private static void stageOut(ClusterPlan plan, Path target, List<String> running, Agents agents)
+      throws InterruptedException {
+    try {
+      if (running.isEmpty()) {
+        throw new CommandException("no host has its mount: 'regionfs up' restarts them");
+      }
+      Staging.to(target, agents, running).copyOut(plan.mountPoint());
+    } catch (CommandException e) {
+      agents.reporter().say("" + e.getMessage());
+      throw new CommandException(
+          "the stage-out has failed, so %s stays up with its files: try again, give another --stage-out, or give them up with --discard"
+              .formatted(plan.mountPoint()),
+          e);
+    }
+  }
+
+  @SuppressWarnings("SystemConsoleNull") // which is why the terminal is checked too
+  private void confirm(String loss, Reporter reporter) throws InterruptedException {
+    reporter.say(loss);
+    Console console = System.console();
+    if (discard || console == null || !Processes.isOutputTerminal()) {
+      return;
+    }
+    // Reading a terminal cannot be interrupted.
+    BlockingQueue<String> answer = new ArrayBlockingQueue<>(1);
+    DaemonThreads.start(
+        () -> answer.add(Objects.requireNonNullElse(console.readLine("Delete them? [y/N] "), "")),
+        "question");
+    if (!UserInput.strip(answer.take()).matches("(?i)y|yes")) {
+      throw new CommandException("nothing was removed: --stage-out DIR keeps the files");
+    }
+  }
+
+  /** Deletes this host's note, if none of its hosts has the cluster any more. */
+  private void forget(Survey survey, Optional<ClusterPlan> removed) throws IOException {
+    WorkDirectory note = WorkDirectory.ofNote(hosts.mountPoint());
+    Optional<ClusterPlan> noted = note.isOurs() ? note.plan() : Optional.empty();
+    if (noted.isPresent()) {
+      String id = noted.get().id();
+      boolean gone =
+          survey.found().keySet().containsAll(noted.get().hosts()) && survey.hostsOf(id).isEmpty();
+      if (gone || removed.map(ClusterPlan::id).equals(Optional.of(id))) {
+        note.delete();
+      }
+    }
+  }
+
+  private static String text(AgentCall.Contents contents) {
+    return contents.equals(UNKNOWN)
+        ? "any files"
+        : "%s%s (%s)"
+            .formatted(
+                contents.complete() ? "" : "at least ",
+                Counts.of(contents.files(), "file"),
+                Sizes.format(contents.bytes()));
+  }
+
+  private void print(Report report, PrintWriter out) {
+    String where = Counts.of(report.hosts.size(), "host");
+    if (json) {
+      out.println(Json.write(report));
+    } else if (report.hosts.isEmpty()) {
+      out.println(report.mountPoint + " is not up on these hosts");
+    } else if (report.removed) {
+      out.println(report.mountPoint + " is down on " + where);
+    } else {
+      String fate =
+          report.stageOut == null
+              ? text(report.lost) + " would be lost"
+              : "its files would be copied to " + report.stageOut;
+      out.println(report.mountPoint + " is up on " + where + ": " + fate);
+    }
+    out.flush();
+  }
+}

@@ -1,0 +1,106 @@
+package io.regionfs.cli.up;
+
+import io.regionfs.cli.up.agent.ClusterPlan;
+import io.regionfs.cli.up.agent.WorkDirectory;
+import io.regionfs.daemon.state.Directories;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * The mount point, the hosts and how to reach them. What is wrong is an {@link
+ * IllegalArgumentException}.
+ */
+final class HostOptions {
+  @Parameters(
+      index = "0",
+      paramLabel = "DIR",
+      description = "The mount point, the same on all hosts.")
+  private Path directory = Path.of("");
+
+  @Option(
+      names = "--hosts",
+      paramLabel = "LIST",
+      description =
+          "The hosts, as ssh knows them: gpu[01-08],alice@big. Default: those of the Slurm job.")
+  private List<String> lists = new ArrayList<>();
+
+  @Option(
+      names = "--hostfile",
+      paramLabel = "FILE",
+      description = "A file with a host on each line. Those of MPI and PBS will do.")
+  private @Nullable Path hostfile;
+
+  @Option(names = "--ssh", description = "Use ssh also inside a Slurm job, instead of srun.")
+  private boolean ssh;
+
+  @Option(
+      names = "--ssh-config",
+      paramLabel = "FILE",
+      description = "The configuration for ssh, as its -F. Default: the user's.")
+  private @Nullable Path sshConfig;
+
+  @Option(
+      names = "--state-dir",
+      paramLabel = "DIR",
+      description =
+          "A local directory of each host, below which the metadata, the logs and the secret are"
+              + " kept. Default: /tmp.")
+  private @Nullable Path stateDirectory;
+
+  String mountPoint() {
+    return directory.toAbsolutePath().normalize().toString();
+  }
+
+  /** The hosts that the user has named; empty: none. */
+  List<String> named() {
+    List<String> hosts = new ArrayList<>(HostList.parse(String.join(",", lists)));
+    if (hostfile != null) {
+      try {
+        hosts.addAll(HostList.ofFile(Files.readAllBytes(hostfile)));
+      } catch (IOException e) {
+        throw new IllegalArgumentException(
+            "cannot read " + hostfile + ": " + Directories.reason(e), e);
+      } catch (IllegalArgumentException e) {
+        throw new IllegalArgumentException(hostfile + ", " + e.getMessage(), e);
+      }
+    }
+    if (hosts.isEmpty() && (hostfile != null || !lists.isEmpty())) {
+      throw new IllegalArgumentException("the list of hosts is empty");
+    }
+    return hosts.stream().distinct().toList();
+  }
+
+  /** The Slurm job in which this command runs. */
+  Launcher.Job job() {
+    return Launcher.Job.of(System.getenv());
+  }
+
+  /** The job whose hosts are reached by srun. */
+  Launcher.Job jobOfSteps() {
+    return ssh ? Launcher.Job.NONE : job();
+  }
+
+  /** What the command line does not say is as it was for the cluster that this host knows. */
+  ClusterPlan.Access access(Optional<ClusterPlan> known) {
+    Optional<ClusterPlan.Access> earlier = known.map(ClusterPlan::access);
+    return new ClusterPlan.Access(
+        sshConfig != null
+            ? sshConfig.toAbsolutePath().toString()
+            : earlier
+                .map(ClusterPlan.Access::sshConfig)
+                .filter(file -> Files.exists(Path.of(file)))
+                .orElse(null),
+        stateDirectory != null
+            ? stateDirectory.toAbsolutePath().normalize().toString()
+            : earlier
+                .map(ClusterPlan.Access::stateDirectory)
+                .orElse(WorkDirectory.DEFAULT_PARENT.toString()));
+  }
+}

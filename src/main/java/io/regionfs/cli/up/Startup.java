@@ -1,0 +1,257 @@
+package io.regionfs.cli.up;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.cli.up.agent.AgentCall;
+import io.regionfs.cli.up.agent.ClusterPlan;
+import io.regionfs.cli.up.agent.WorkDirectory;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * Starts a cluster, or the missing hosts of one that runs. All hosts are examined before anything
+ * is started on any. What is started ends with the {@link Agents}, unless it is kept.
+ */
+final class Startup {
+  private final String mountPoint;
+  private final UpOptions options;
+  private final List<String> wanted;
+  private final Launcher.Job job;
+  private final Optional<ClusterPlan> noted;
+  private final ClusterPlan.Access access;
+
+  /**
+   * A cluster that is ready.
+   *
+   * @param hosts its members that have an agent and a mount
+   * @param started those that were not running before
+   */
+  record Cluster(
+      ClusterPlan plan, List<String> hosts, List<String> started, long lentBytes, String networks) {
+
+    /** One line for the user. */
+    String text() {
+      return "%s is up on %s%s: %s, %s on %s"
+          .formatted(
+              plan.mountPoint(),
+              Counts.of(hosts.size(), "host"),
+              started.size() == hosts.size()
+                  ? ""
+                  : started.isEmpty() ? " already" : " (new: " + Reporter.some(started) + ")",
+              Sizes.format(lentBytes),
+              plan.network().rdma() ? "RDMA" : plan.network().encrypts() ? "encrypted TCP" : "TCP",
+              networks);
+    }
+  }
+
+  /**
+   * @param extend whether a cluster that runs may get more hosts
+   * @throws IllegalArgumentException if the options are wrong
+   */
+  Startup(HostOptions hosts, UpOptions options, boolean extend) throws IOException {
+    this.mountPoint = hosts.mountPoint();
+    this.options = options;
+    List<String> named = hosts.named();
+    List<String> chosen = named.isEmpty() ? hosts.job().hosts() : named;
+    boolean inJob = !chosen.isEmpty() && hosts.jobOfSteps().hosts().containsAll(chosen);
+    this.job = inJob ? hosts.jobOfSteps() : Launcher.Job.NONE;
+    this.noted = extend && !inJob ? WorkDirectory.knownPlan(mountPoint) : Optional.empty();
+    this.wanted = chosen.isEmpty() ? noted.map(ClusterPlan::hosts).orElse(chosen) : chosen;
+    this.access = hosts.access(noted);
+    if (wanted.isEmpty()) {
+      throw new IllegalArgumentException(
+          "no hosts: give --hosts or --hostfile, or run this in a Slurm job");
+    }
+    options.check(mountPoint, wanted.size());
+  }
+
+  Agents agents(Reporter reporter) throws IOException {
+    return new Agents(
+        new Launcher(job, access.sshConfig()), access.stateDirectory(), mountPoint, reporter);
+  }
+
+  /** Connects to the hosts. */
+  Survey survey(Agents agents) throws IOException, InterruptedException {
+    Set<String> hosts = new LinkedHashSet<>(wanted);
+    noted.ifPresent(plan -> hosts.addAll(plan.hosts()));
+    return Survey.of(agents, hosts);
+  }
+
+  /** The cluster that is at the mount point already. */
+  Optional<ClusterPlan> running(Survey survey) {
+    List<String> hosts = new ArrayList<>(wanted);
+    noted.ifPresent(plan -> hosts.addAll(survey.hostsOf(plan.id())));
+    return survey.clusterOn(hosts);
+  }
+
+  Cluster start(Agents agents, Survey survey) throws InterruptedException {
+    Optional<ClusterPlan> running = running(survey);
+    running.ifPresent(plan -> checkExtension(plan, survey));
+    List<String> members = running.map(plan -> survey.hostsOf(plan.id())).orElse(List.of());
+    // A host that was unmounted stays so, unless it is named.
+    Set<String> all = new LinkedHashSet<>(survey.running(members));
+    all.addAll(wanted);
+    List<String> hosts = List.copyOf(all);
+
+    NetworkSearch.Found network =
+        new NetworkSearch(agents, options, running).among(examine(agents, survey, hosts));
+    Optional<Staging> stageIn = stageIn(agents, hosts, running.isPresent());
+    if (options.stageOut().isPresent()) {
+      Staging.to(options.stageOut().get(), agents, hosts);
+    }
+
+    ClusterPlan plan = withHosts(running.orElseGet(() -> newPlan(network)), running, network);
+    String keeper = (members.isEmpty() ? hosts : members).get(0);
+    String secret =
+        agents.one("making the secret", keeper, AgentCall.SECRET, Agents.NOTHING).text();
+    AgentCall.Join join = new AgentCall.Join(plan, secret);
+    agents.all("starting the metadata service", hosts, AgentCall.JOIN, host -> join);
+    Map<String, AgentCall.Mounted> mounts =
+        agents.all("mounting", hosts, AgentCall.MOUNT, host -> plan);
+    Map<String, String> remarks = new LinkedHashMap<>();
+    mounts.forEach((host, mount) -> remarks.put(host, mount.remark()));
+    agents.reporter().say(remarks);
+
+    List<String> started = new ArrayList<>(hosts);
+    started.removeAll(survey.running(members));
+    exchangeFiles(agents, hosts, hosts.stream().filter(host -> !members.contains(host)).toList());
+    if (stageIn.isPresent()) {
+      stageIn.get().copyIn(mountPoint);
+    }
+    long lentBytes = mounts.values().stream().mapToLong(AgentCall.Mounted::lentBytes).sum();
+    return new Cluster(plan, hosts, started, lentBytes, network.choice().networks());
+  }
+
+  private void checkExtension(ClusterPlan plan, Survey survey) {
+    String hosts = String.join(",", survey.hostsOf(plan.id()));
+    if (!plan.job().equals(job.id())) {
+      throw new CommandException(
+          "%s is up on %s %s: choose another directory"
+              .formatted(
+                  mountPoint,
+                  hosts,
+                  plan.job().isEmpty() ? "outside of this job" : "for job " + plan.job()));
+    }
+    if (survey.hasLostService(plan)) {
+      throw new CommandException(
+          "the cluster on %s has lost its metadata service, and with it its files: remove the rest with 'regionfs down --discard --hosts %s'"
+              .formatted(hosts, hosts));
+    }
+    if (options.encrypts() && !plan.network().encrypts()) {
+      throw new CommandException(mountPoint + " is up without --encrypt: take it down first");
+    }
+  }
+
+  /** Names the hosts that cannot be reached together with those that cannot mount. */
+  private Map<String, AgentCall.Examined> examine(Agents agents, Survey survey, List<String> hosts)
+      throws InterruptedException {
+    Map<String, String> failures = survey.unreachableOf(wanted);
+    Map<String, String> absent = new LinkedHashMap<>(survey.unreachable());
+    absent.keySet().removeAll(wanted);
+    absent.replaceAll((host, reason) -> "is left as it is: " + reason);
+    agents.reporter().say(absent);
+    List<String> reached = hosts.stream().filter(host -> !failures.containsKey(host)).toList();
+    Agents.Results<AgentCall.Examined> results =
+        agents.each("examining the hosts", reached, AgentCall.EXAMINE, host -> Agents.NOTHING);
+    failures.putAll(results.failures());
+    agents.check(failures);
+    Map<String, String> warnings = new LinkedHashMap<>();
+    results.replies().forEach((host, one) -> warnings.put(host, String.join("; ", one.warnings())));
+    agents.reporter().say(warnings);
+    return results.replies();
+  }
+
+  private Optional<Staging> stageIn(Agents agents, List<String> hosts, boolean runs)
+      throws InterruptedException {
+    if (options.stageIn().isEmpty()) {
+      return Optional.empty();
+    }
+    if (runs) {
+      agents
+          .reporter()
+          .say("--stage-in is skipped: the cluster is up, and its files could be overwritten");
+      return Optional.empty();
+    }
+    return Optional.of(Staging.from(options.stageIn().get(), agents, hosts));
+  }
+
+  private ClusterPlan newPlan(NetworkSearch.Found network) {
+    List<ClusterPlan.Replica> replicas =
+        wanted.stream()
+            .limit(options.replicas(wanted.size()))
+            .map(
+                host ->
+                    new ClusterPlan.Replica(
+                        host,
+                        ClusterPlan.socket(
+                            network.choice().ipOf(host), network.portsOf(host).replica())))
+            .toList();
+    return new ClusterPlan(
+        UUID.randomUUID().toString(),
+        mountPoint,
+        job.id(),
+        true,
+        access,
+        new ClusterPlan.Network(network.choice().rdma(), options.encrypts()),
+        null,
+        replicas,
+        List.of());
+  }
+
+  private ClusterPlan withHosts(
+      ClusterPlan plan, Optional<ClusterPlan> running, NetworkSearch.Found network) {
+    List<ClusterPlan.Member> members = new ArrayList<>(plan.members());
+    for (String host : wanted) {
+      if (plan.member(host).isEmpty()) {
+        members.add(
+            new ClusterPlan.Member(
+                host,
+                network.choice().ipOf(host),
+                network.portsOf(host).node(),
+                options.settings(running)));
+      }
+    }
+    return plan.with(members, options.stageOut().map(Path::toString).orElse(plan.stageOut()));
+  }
+
+  /** Only new hosts write: the others may be full, which is a reason to add hosts. */
+  private static void exchangeFiles(Agents agents, List<String> hosts, List<String> writers)
+      throws InterruptedException {
+    String step = "exchanging test files";
+    Map<String, AgentCall.Names> own = new LinkedHashMap<>();
+    writers.forEach(
+        host -> own.put(host, new AgentCall.Names(List.of(".regionfs-up-" + UUID.randomUUID()))));
+    AgentCall.Names all =
+        new AgentCall.Names(own.values().stream().flatMap(one -> one.names().stream()).toList());
+    AgentCall.Names none = new AgentCall.Names(List.of());
+    try {
+      agents.all(step, writers, AgentCall.WRITE_PROBES, host -> own.getOrDefault(host, none));
+      agents.all(step, hosts, AgentCall.READ_PROBES, host -> all);
+    } finally {
+      agents
+          .reporter()
+          .say(
+              agents
+                  .each(
+                      step, writers, AgentCall.REMOVE_PROBES, host -> own.getOrDefault(host, none))
+                  .failures());
+    }
+  }
+
+  /** Lets the cluster outlive this command. */
+  static void keep(Agents agents, Cluster cluster) throws InterruptedException {
+    agents.check(
+        agents
+            .each("detaching", cluster.hosts(), AgentCall.KEEP, host -> cluster.plan().kept())
+            .failures());
+  }
+}

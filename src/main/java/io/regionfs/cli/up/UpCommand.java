@@ -1,0 +1,99 @@
+package io.regionfs.cli.up;
+
+import io.regionfs.admin.Json;
+import io.regionfs.cli.up.agent.ClusterPlan;
+import io.regionfs.cli.up.agent.WorkDirectory;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** Starts a cluster on several hosts. */
+@Command(
+    name = "up",
+    sortOptions = false,
+    description = {
+      "Mount a new filesystem on several hosts, by ssh or srun.",
+      "%nReturns when all hosts see each other's files. The hosts need FUSE and Java 17; RegionFS is"
+          + " brought along if it is missing. If a host fails, nothing is left on any. Run it"
+          + " again to add hosts, or to restart one. In a Slurm job the filesystem ends with the job.%n"
+    },
+    footer = {
+      "%nExamples:",
+      "  regionfs up /mnt/regions --hosts 'gpu[01-08]' --memory 50%%",
+      "  regionfs up /mnt/regions --hosts gpu09             add a host",
+      "  regionfs up /tmp/scratch --stage-in ~/data         in a Slurm job",
+      "  regionfs down /mnt/regions"
+    })
+public final class UpCommand implements Callable<Integer> {
+  @Spec private @Nullable CommandSpec spec;
+  @Mixin private final HostOptions hosts = new HostOptions();
+  @Mixin private final UpOptions options = new UpOptions();
+
+  @Option(names = "--json", description = "Print one JSON object.")
+  private boolean json;
+
+  private record Report(
+      String mountPoint,
+      List<String> hosts,
+      List<String> started,
+      long capacityBytes,
+      String fabric,
+      boolean encrypted,
+      List<String> metadata) {}
+
+  @Override
+  public Integer call() throws IOException {
+    CommandSpec command = Objects.requireNonNull(spec);
+    Startup startup;
+    try {
+      startup = new Startup(hosts, options, true);
+    } catch (IllegalArgumentException e) {
+      throw new ParameterException(command.commandLine(), e.getMessage(), e);
+    }
+    Reporter reporter = new Reporter(command);
+    return Interruptible.run(
+        reporter,
+        () -> {
+          Startup.Cluster cluster;
+          try (Agents agents = startup.agents(reporter)) {
+            cluster = startup.start(agents, startup.survey(agents));
+            note(cluster.plan());
+            Startup.keep(agents, cluster);
+          }
+          PrintWriter out = command.commandLine().getOut();
+          out.println(json ? Json.write(report(cluster)) : cluster.text());
+          out.flush();
+          return 0;
+        });
+  }
+
+  /** For {@code down} on this host. A job knows its hosts, and would leave the note behind. */
+  private static void note(ClusterPlan plan) throws IOException {
+    if (plan.job().isEmpty()) {
+      WorkDirectory note = WorkDirectory.ofNote(plan.mountPoint());
+      note.make();
+      note.store(plan.kept());
+    }
+  }
+
+  private static Report report(Startup.Cluster cluster) {
+    ClusterPlan plan = cluster.plan();
+    return new Report(
+        plan.mountPoint(),
+        cluster.hosts(),
+        cluster.started(),
+        cluster.lentBytes(),
+        plan.network().rdma() ? "verbs" : "soft",
+        plan.network().encrypts(),
+        plan.replicas().stream().map(ClusterPlan.Replica::listen).toList());
+  }
+}

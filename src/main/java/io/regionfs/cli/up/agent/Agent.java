@@ -1,0 +1,205 @@
+package io.regionfs.cli.up.agent;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.threads.DaemonThreads;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Answers the calls on its stdin until that ends. Each call has a thread, so the end is noticed
+ * even while a call hangs in a mount. {@link HostShare} decides what happens then.
+ */
+public final class Agent {
+  private static final AgentCall.Empty DONE = new AgentCall.Empty();
+  private static final long TICK_MILLIS = 500;
+
+  /** TCP notices a lost peer only when it has something to send. */
+  private static final int HEARTBEAT_TICKS = 20;
+
+  /** What the commands {@code mount}, {@code meta} and {@code umount} do, for the agent. */
+  public interface Commands {
+    /**
+     * Starts a node or a replica in the background, and waits until it is ready.
+     *
+     * @return its remark for the user, or an empty text
+     */
+    String start(List<String> arguments, Path stateDirectory);
+
+    /** Unmounts, even if the mount is in use. */
+    void detach(Path mountPoint);
+  }
+
+  private interface Handler<Q, R> {
+    R answer(Q request) throws IOException, InterruptedException;
+  }
+
+  private interface Action<Q> {
+    void run(Q request) throws IOException, InterruptedException;
+  }
+
+  private final WorkDirectory work;
+  private final Map<String, Handler<Object, Object>> handlers = new HashMap<>();
+  private final AtomicLong progress = new AtomicLong();
+  private volatile @Nullable HostShare share;
+  private volatile boolean beats;
+
+  public Agent(Path workDirectory, Commands commands) {
+    work = new WorkDirectory(workDirectory);
+    PortProbe ports = new PortProbe();
+    TreeCopy copier = new TreeCopy(progress);
+    answer(
+        AgentCall.OPEN,
+        self -> {
+          beats = self.job().isEmpty(); // Slurm watches its hosts itself
+          share = new HostShare(work, self, commands);
+          return share().find();
+        });
+    answer(AgentCall.EXAMINE, none -> share().examine());
+    answer(AgentCall.LISTEN, ports::listen);
+    perform(AgentCall.REACH, PortProbe::reach);
+    answer(AgentCall.SECRET, none -> new AgentCall.Text(share().secret()));
+    perform(
+        AgentCall.JOIN,
+        request -> {
+          ports.release();
+          share().join(request);
+        });
+    answer(AgentCall.MOUNT, plan -> share().mount(plan));
+    perform(AgentCall.WRITE_PROBES, files -> mount().write(files.names()));
+    perform(AgentCall.READ_PROBES, files -> mount().read(files.names()));
+    perform(AgentCall.REMOVE_PROBES, files -> mount().remove(files.names()));
+    perform(AgentCall.KEEP, plan -> share().keep(plan));
+    answer(AgentCall.COUNT, none -> mount().count());
+    perform(AgentCall.REMOVE, none -> share().removeAndAwaitGuards());
+    answer(
+        AgentCall.FINGERPRINT,
+        path -> new AgentCall.Text(TreeCopy.fingerprint(Path.of(path.text()))));
+    answer(AgentCall.LIST, path -> whileMounted(copier::list, Path.of(path.text())));
+    answer(AgentCall.COPY, request -> new AgentCall.Text(whileMounted(copier::copy, request)));
+  }
+
+  private <Q, R> void answer(AgentCall<Q, R> call, Handler<Q, R> handler) {
+    handlers.put(call.name(), body -> handler.answer(Json.convert(body, call.request())));
+  }
+
+  private <Q> void perform(AgentCall<Q, AgentCall.Empty> call, Action<Q> action) {
+    answer(
+        call,
+        request -> {
+          action.run(request);
+          return DONE;
+        });
+  }
+
+  private <Q, R> R whileMounted(Handler<Q, R> handler, Q request)
+      throws IOException, InterruptedException {
+    mount().checkMounted();
+    R reply = handler.answer(request);
+    mount().checkMounted();
+    return reply;
+  }
+
+  private HostShare share() {
+    return Objects.requireNonNull(share);
+  }
+
+  private MountProbe mount() {
+    return new MountProbe(share().mountPoint());
+  }
+
+  /** Serves, cleans up, and ends the process. */
+  public void serve() throws IOException, InterruptedException {
+    Runtime.getRuntime().addShutdownHook(new Thread(this::endBySignal, "end"));
+    Thread ticker = DaemonThreads.start(this::tick, "progress");
+    try (BufferedReader in =
+        new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
+      send(new AgentCall.Message(0L, DONE, null, null, null, null));
+      for (String line = in.readLine(); line != null; line = in.readLine()) {
+        String request = line;
+        DaemonThreads.start(() -> handle(request), "call");
+      }
+    }
+    ticker.interrupt();
+    ticker.join(TICK_MILLIS);
+    send(new AgentCall.Message(null, null, null, null, null, end(false)));
+    if (share != null) {
+      share().guard();
+    }
+    Runtime.getRuntime().halt(0);
+  }
+
+  private void handle(String line) {
+    AgentCall.Request request = Json.convert(Json.parseObject(line), AgentCall.Request.class);
+    try {
+      Object reply = Objects.requireNonNull(handlers.get(request.call())).answer(request.body());
+      send(new AgentCall.Message(request.id(), reply, null, null, null, null));
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      send(new AgentCall.Message(request.id(), null, reason(e), null, null, null));
+    }
+  }
+
+  private static String reason(Exception e) {
+    if (e instanceof IOException io) {
+      return Directories.explain(io);
+    }
+    return e instanceof CommandException ? String.valueOf(e.getMessage()) : "internal error: " + e;
+  }
+
+  private void tick() {
+    try {
+      long told = 0;
+      for (long tick = 1; ; tick++) {
+        TimeUnit.MILLISECONDS.sleep(TICK_MILLIS);
+        long now = progress.get();
+        if (now != told || (beats && tick % HEARTBEAT_TICKS == 0)) {
+          send(new AgentCall.Message(null, null, null, null, now, null));
+          told = now;
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // the connection has ended
+    }
+  }
+
+  private static void send(AgentCall.Message message) {
+    byte[] line = (AgentCall.PREFIX + Json.write(message) + "\n").getBytes(StandardCharsets.UTF_8);
+    System.out.write(line, 0, line.length);
+    System.out.flush();
+  }
+
+  private void endBySignal() {
+    send(new AgentCall.Message(null, null, null, null, null, end(true)));
+    Runtime.getRuntime().halt(0);
+  }
+
+  /** Returns what could not be cleaned up, or an empty text. */
+  private String end(boolean bySignal) {
+    // A copy ends with its agent. The node and the replica are children too, and may have to stay.
+    ProcessHandle.current()
+        .children()
+        .filter(child -> child.info().command().orElse("").matches(".*/(tar|find)"))
+        .forEach(ProcessHandle::destroyForcibly);
+    try {
+      if (share != null) {
+        share().end(bySignal);
+      } else if (work.isOurs() && work.entries("{lock,cluster.json}").isEmpty()) {
+        work.delete(); // the program that was brought along
+      }
+      return "";
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      return reason(e);
+    }
+  }
+}

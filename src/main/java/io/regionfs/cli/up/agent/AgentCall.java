@@ -1,0 +1,181 @@
+package io.regionfs.cli.up.agent;
+
+import io.regionfs.admin.Json;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A call that an agent answers. The constants are the whole protocol. Both ends are the same build.
+ *
+ * @param timeout how long the caller waits while the agent reports no progress
+ * @param <Q> the request
+ * @param <R> the reply
+ */
+public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Duration timeout) {
+  /** Precedes each message of an agent. Other lines are those of a login script or of the JVM. */
+  public static final String PREFIX = "regionfs-agent ";
+
+  private static final Duration SHORT = Duration.ofSeconds(60);
+  private static final Duration LONG = Duration.ofMinutes(5);
+
+  /** Takes the host's work directory, and tells what runs there. The first call. */
+  public static final AgentCall<Open, Found> OPEN =
+      new AgentCall<>("open", Open.class, Found.class, SHORT);
+
+  /** Fails with the cause and the cure if the host cannot mount. */
+  public static final AgentCall<Empty, Examined> EXAMINE =
+      new AgentCall<>("examine", Empty.class, Examined.class, SHORT);
+
+  /** Reserves ports at an address, and answers {@link #REACH} there. */
+  public static final AgentCall<Listen, Ports> LISTEN =
+      new AgentCall<>("listen", Listen.class, Ports.class, SHORT);
+
+  public static final AgentCall<Reach, Empty> REACH =
+      new AgentCall<>("reach", Reach.class, Empty.class, SHORT);
+
+  /** The cluster's secret. A host that has none makes one. */
+  public static final AgentCall<Empty, Text> SECRET =
+      new AgentCall<>("secret", Empty.class, Text.class, SHORT);
+
+  /** Makes the host a member, and starts its metadata replica if it has one. */
+  public static final AgentCall<Join, Empty> JOIN =
+      new AgentCall<>("join", Join.class, Empty.class, Duration.ofMinutes(2));
+
+  /** Starts the host's node, unless it runs. */
+  public static final AgentCall<ClusterPlan, Mounted> MOUNT =
+      new AgentCall<>("mount", ClusterPlan.class, Mounted.class, Duration.ofMinutes(2));
+
+  /** Writes files of these names into the mount. */
+  public static final AgentCall<Names, Empty> WRITE_PROBES =
+      new AgentCall<>("write-probes", Names.class, Empty.class, SHORT);
+
+  public static final AgentCall<Names, Empty> READ_PROBES =
+      new AgentCall<>("read-probes", Names.class, Empty.class, SHORT);
+
+  public static final AgentCall<Names, Empty> REMOVE_PROBES =
+      new AgentCall<>("remove-probes", Names.class, Empty.class, SHORT);
+
+  /** Lets the host's processes outlive the connection. */
+  public static final AgentCall<ClusterPlan, Empty> KEEP =
+      new AgentCall<>("keep", ClusterPlan.class, Empty.class, SHORT);
+
+  /** Counts the files in the mount, for a few seconds at most. */
+  public static final AgentCall<Empty, Contents> COUNT =
+      new AgentCall<>("count", Empty.class, Contents.class, SHORT);
+
+  /** Ends the host's processes and deletes all that they had. */
+  public static final AgentCall<Empty, Empty> REMOVE =
+      new AgentCall<>("remove", Empty.class, Empty.class, Duration.ofMinutes(2));
+
+  /** See {@link TreeCopy#fingerprint}. */
+  public static final AgentCall<Text, Text> FINGERPRINT =
+      new AgentCall<>("fingerprint", Text.class, Text.class, SHORT);
+
+  /** Lists all that is below a directory. */
+  public static final AgentCall<Text, Tree> LIST =
+      new AgentCall<>("list", Text.class, Tree.class, LONG);
+
+  /** The reply is a warning, or empty. */
+  public static final AgentCall<Copy, Text> COPY =
+      new AgentCall<>("copy", Copy.class, Text.class, LONG);
+
+  /** A line to the agent. */
+  public record Request(long id, String call, Object body) {}
+
+  /**
+   * A line from the agent, or from the script that starts it. It has one of the components, or an
+   * id with a reply or an error.
+   *
+   * @param wantsFile the number of a file of the program, whose bytes are to follow
+   * @param progress bytes that the agent has listed or copied
+   * @param goodbye the last line: what the agent could not remove, or empty
+   */
+  public record Message(
+      @Nullable Long id,
+      @Nullable Object reply,
+      @Nullable String error,
+      @Nullable Integer wantsFile,
+      @Nullable Long progress,
+      @Nullable String goodbye)
+      implements Json.Sparse {}
+
+  /** A request or reply without content. */
+  public record Empty() {}
+
+  /** A path or a line. */
+  public record Text(String text) {}
+
+  /** Names of files in the mount point. */
+  public record Names(List<String> names) {}
+
+  /**
+   * Tells the agent who it is.
+   *
+   * @param job the Slurm job of which the agent is a step; empty: none
+   */
+  public record Open(String host, String mountPoint, String job) {}
+
+  /**
+   * What a host has at the mount point.
+   *
+   * @param plan null: no cluster
+   * @param hasReplica whether it has the state of a metadata replica
+   * @param runs whether all of its processes run
+   */
+  public record Found(@Nullable ClusterPlan plan, boolean hasReplica, boolean runs) {}
+
+  /**
+   * A host that can mount.
+   *
+   * @param warnings of {@code doctor}, with their cures
+   */
+  public record Examined(List<HostAddress> addresses, List<String> warnings) {}
+
+  /**
+   * Asks for ports.
+   *
+   * @param token what the agent answers there
+   */
+  public record Listen(String ip, String token) {}
+
+  /** The first ports of two free pairs. */
+  public record Ports(int node, int replica) {}
+
+  /** Asks to connect to other agents. */
+  public record Reach(String token, List<Peer> peers) {}
+
+  /** An agent that listens. */
+  public record Peer(String host, String ip, int port) {}
+
+  /** Not to be logged. */
+  public record Join(ClusterPlan plan, String secret) {}
+
+  /**
+   * A host that has mounted.
+   *
+   * @param remark a message of its node for the user; empty: none
+   */
+  public record Mounted(long lentBytes, String remark) {}
+
+  /**
+   * The files of a cluster.
+   *
+   * @param complete false: there may be more
+   */
+  public record Contents(long files, long bytes, boolean complete) {}
+
+  /** A file with all its hard links. A name is relative, and each of its characters is one byte. */
+  public record Item(long bytes, List<String> names) implements Json.Tuple {}
+
+  /** All below a directory. Parents come before their subdirectories. */
+  public record Tree(List<Item> files, List<String> directories) {}
+
+  /**
+   * Asks to copy files.
+   *
+   * @param lastCopy whether the source is deleted afterwards. The copy must then be on disk, and no
+   *     file may change meanwhile
+   */
+  public record Copy(String from, String to, List<Item> items, boolean lastCopy) {}
+}

@@ -1,0 +1,195 @@
+package io.regionfs.cli.up.agent;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.Processes;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * The node of a host and its metadata replica, if it has one. They are ordinary processes of {@code
+ * mount} and {@code meta}, and are found again by their state directories.
+ */
+final class HostProcesses {
+  private static final Duration END = Duration.ofSeconds(30);
+  private static final int LONGEST_NAME = 64;
+
+  private final WorkDirectory work;
+  private final String host;
+  private final Path mountPoint;
+  private final Agent.Commands commands;
+  private final RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
+
+  HostProcesses(WorkDirectory work, AgentCall.Open self, Agent.Commands commands) {
+    this.work = work;
+    this.host = self.host();
+    this.mountPoint = Directories.mountPoint(Path.of(self.mountPoint()), MountTable.now());
+    this.commands = commands;
+  }
+
+  Path mountPoint() {
+    return mountPoint;
+  }
+
+  boolean hasReplica() {
+    return Files.isDirectory(work.replica());
+  }
+
+  boolean nodeRuns() {
+    return processOf(work.node()).isPresent();
+  }
+
+  boolean allRun() {
+    return nodeRuns() && (!hasReplica() || processOf(work.replica()).isPresent());
+  }
+
+  /** The lock file of a state directory names its last process, whose number may be reused. */
+  private static Optional<ProcessHandle> processOf(Path state) {
+    try {
+      long pid = Long.parseLong(Files.readString(state.resolve("lock")).strip());
+      byte[] words = Files.readAllBytes(Path.of("/proc/" + pid + "/cmdline"));
+      return new String(words, StandardCharsets.UTF_8).contains("\0" + state + "\0")
+          ? ProcessHandle.of(pid)
+          : Optional.empty();
+    } catch (IOException | NumberFormatException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Starts the host's replica, if it has one that does not run. */
+  void startReplica(ClusterPlan plan) {
+    for (int i = 0; i < plan.replicas().size(); i++) {
+      // A replica that has lost its state has lost its votes, and must not return.
+      if (plan.replicas().get(i).host().equals(host)
+          && (plan.provisional() || hasReplica())
+          && processOf(work.replica()).isEmpty()) {
+        commands.start(replicaCommand(plan, i), Directories.makePrivate(work.replica()));
+      }
+    }
+  }
+
+  /** Starts the node, unless it runs. */
+  AgentCall.Mounted mount(ClusterPlan plan) {
+    String remark =
+        nodeRuns() ? "" : commands.start(nodeCommand(plan), Directories.makePrivate(work.node()));
+    return new AgentCall.Mounted(entry().map(RunningMounts.Entry::lentBytes).orElse(0L), remark);
+  }
+
+  private List<String> replicaCommand(ClusterPlan plan, int index) {
+    String peers =
+        IntStream.range(0, plan.replicas().size())
+            .mapToObj(i -> (i + 1) + "=" + plan.replicas().get(i).listen())
+            .collect(Collectors.joining(","));
+    List<String> words =
+        new ArrayList<>(List.of("meta", "--id=" + (index + 1), "--peers=" + peers));
+    words.addAll(commonOptions(plan, plan.replicas().get(index).listen(), work.replica()));
+    return words;
+  }
+
+  private List<String> nodeCommand(ClusterPlan plan) {
+    ClusterPlan.Member self = plan.member(host).orElseThrow();
+    List<String> words = new ArrayList<>(List.of("mount", mountPoint.toString()));
+    plan.replicas().forEach(replica -> words.add("--meta=" + replica.listen()));
+    words.addAll(commonOptions(plan, ClusterPlan.socket(self.ip(), self.port()), work.node()));
+    String name = host.substring(host.lastIndexOf('@') + 1);
+    if (name.length() <= LONGEST_NAME) {
+      words.add("--name=" + name);
+    }
+    if (self.settings().memory() != null) {
+      words.add("--memory=" + self.settings().memory());
+    }
+    words.add("--memory-dir=" + self.settings().memoryDirectory());
+    self.settings().options().forEach(list -> words.addAll(List.of("-o", list)));
+    return words;
+  }
+
+  private List<String> commonOptions(ClusterPlan plan, String listen, Path state) {
+    List<String> words = new ArrayList<>(List.of("--state-dir", state.toString()));
+    words.add("--listen=" + listen);
+    words.add("--secret-file=" + work.secret());
+    words.add("--fabric=" + (plan.network().rdma() ? "verbs" : "soft"));
+    if (plan.network().encrypts()) {
+      words.add("--encrypt");
+    }
+    return words;
+  }
+
+  private Optional<RunningMounts.Entry> entry() {
+    return running.at(mountPoint).filter(entry -> entry.stateDirectory().equals(work.node()));
+  }
+
+  /**
+   * Kills the processes, unmounts, and frees the memory. Nothing of theirs is wanted any more, and
+   * an orderly end would wait for hosts that have ended already.
+   */
+  void remove(ClusterPlan plan) throws IOException, InterruptedException {
+    List<ProcessHandle> all = new ArrayList<>(ProcessHandle.current().descendants().toList());
+    processOf(work.node()).ifPresent(all::add);
+    processOf(work.replica()).ifPresent(all::add);
+    all.forEach(ProcessHandle::destroyForcibly);
+    boolean ended = await(() -> all.stream().allMatch(HostProcesses::hasEnded), END);
+
+    Optional<RunningMounts.Entry> entry = running.at(mountPoint);
+    boolean foreign = entry.isPresent() && entry().isEmpty() && entry.get().isRunning();
+    if (!foreign && Files.isDirectory(work.node())) {
+      unmount();
+    }
+    if (entry.isPresent() && entry().isPresent()) {
+      running.remove(entry.get());
+    }
+    Path memory =
+        Path.of(plan.member(host).orElseThrow().settings().memoryDirectory())
+            .resolve(Directories.ofThisProcess().memory(work.node()).getFileName());
+    if (Files.isDirectory(memory) && !LentDirectory.remove(memory).isEmpty()) {
+      throw new CommandException(
+          memory + " has files that are in use or not RegionFS's: remove it");
+    }
+    if (!ended) {
+      throw new CommandException(
+          "a killed process has not ended within " + END.toSeconds() + " s: see 'ps' and 'dmesg'");
+    }
+  }
+
+  private void unmount() {
+    try {
+      if (MountTable.now().isRegionFs(mountPoint)) {
+        commands.detach(mountPoint);
+      }
+    } catch (CommandException e) {
+      if (MountTable.now().isRegionFs(mountPoint)) { // else another agent was faster
+        throw e;
+      }
+    }
+  }
+
+  /** The first thread of a process is a zombie while the others still hold its files. */
+  private static boolean hasEnded(ProcessHandle process) {
+    String[] threads = Path.of("/proc/" + process.pid() + "/task").toFile().list();
+    return threads == null || (threads.length <= 1 && Processes.startOf(process.pid()) == 0);
+  }
+
+  /** Returns whether the condition has come true in time. */
+  static boolean await(BooleanSupplier condition, Duration timeout) throws InterruptedException {
+    long end = System.nanoTime() + timeout.toNanos();
+    while (!condition.getAsBoolean()) {
+      if (System.nanoTime() - end > 0) {
+        return false;
+      }
+      TimeUnit.MILLISECONDS.sleep(10);
+    }
+    return true;
+  }
+}

@@ -1,0 +1,271 @@
+package io.regionfs.cli.up.agent;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.admin.CommandException;
+import io.regionfs.auth.SecretFile;
+import io.regionfs.posix.Processes;
+import java.io.File;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A host's share in a cluster of {@code up}, while an agent has it. It decides what happens when
+ * the agent ends:
+ *
+ * <table>
+ *   <caption>The first row that applies decides</caption>
+ *   <tr><td>the agent has started no process<td>all stays
+ *   <tr><td>the agent is a step of a job and gets a signal<td>all is removed
+ *   <tr><td>the host is new and was not kept<td>all is removed; in a running cluster after a drain
+ *   <tr><td>the agent is a step of a job<td>it stays as a guard, because Slurm ends a step's
+ *       processes with it
+ *   <tr><td>otherwise<td>all stays
+ * </table>
+ */
+final class HostShare {
+  private static final Duration LOCK_WAIT = Duration.ofSeconds(10);
+  private static final Duration DRAIN = Duration.ofSeconds(40);
+  private static final long GUARD_MILLIS = 200;
+  private static final String GUARD = "guard-";
+
+  private final WorkDirectory work;
+  private final AgentCall.Open self;
+  private final HostProcesses processes;
+  private final FileChannel lock;
+
+  @GuardedBy("this")
+  private boolean rollsBack;
+
+  @GuardedBy("this")
+  private boolean ends;
+
+  /** Whether processes are being started. */
+  private volatile boolean starts;
+
+  /** Takes the directory, which is released by {@link #end} or with the process. */
+  HostShare(WorkDirectory work, AgentCall.Open self, Agent.Commands commands)
+      throws IOException, InterruptedException {
+    this.work = work;
+    this.self = self;
+    this.processes = new HostProcesses(work, self, commands);
+    this.lock = lock(work);
+  }
+
+  private static FileChannel lock(WorkDirectory work) throws IOException, InterruptedException {
+    long end = System.nanoTime() + LOCK_WAIT.toNanos();
+    String pid = Long.toString(ProcessHandle.current().pid());
+    while (true) {
+      work.make();
+      FileChannel channel =
+          FileChannel.open(work.lock(), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+      // The last holder may have deleted the file.
+      if (channel.tryLock() != null && Files.exists(work.lock())) {
+        channel.truncate(0).write(StandardCharsets.UTF_8.encode(pid));
+        return channel;
+      }
+      channel.close();
+      if (System.nanoTime() - end > 0) {
+        throw new CommandException(
+            "another 'regionfs up', 'down' or 'run' is using this mount point: wait for it, or end"
+                + " it (here it is process "
+                + Files.readString(work.lock())
+                + ")");
+      }
+      TimeUnit.MILLISECONDS.sleep(50);
+    }
+  }
+
+  Path mountPoint() {
+    return processes.mountPoint();
+  }
+
+  /** First removes a cluster that should have ended, but whose agent was killed. */
+  AgentCall.Found find() throws IOException, InterruptedException {
+    ClusterPlan plan = work.plan().orElse(null);
+    if (plan != null) {
+      boolean ofOtherJob = !plan.job().isEmpty() && !plan.job().equals(self.job());
+      if (plan.provisional() || (ofOtherJob && guards().isEmpty())) {
+        remove();
+        plan = null;
+      }
+    }
+    return new AgentCall.Found(plan, processes.hasReplica(), processes.allRun());
+  }
+
+  AgentCall.Examined examine() throws IOException {
+    return HostExamination.of(mountPoint(), work.hasPlan());
+  }
+
+  synchronized String secret() throws IOException {
+    if (!work.hasPlan()) {
+      Files.deleteIfExists(work.secret());
+      SecretFile.create(work.secret());
+    }
+    return Files.readString(work.secret());
+  }
+
+  void join(AgentCall.Join request) throws IOException {
+    synchronized (this) {
+      checkNotEnding();
+      if (!work.hasPlan()) {
+        rollsBack = true;
+        Files.deleteIfExists(work.secret());
+        Files.createFile(
+            work.secret(),
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        Files.writeString(work.secret(), request.secret());
+        work.store(request.plan());
+      }
+      if (!self.job().isEmpty() && !processes.allRun()) {
+        Files.writeString(guardFile(), "" + Processes.startOf(ProcessHandle.current().pid()));
+      }
+      starts = true;
+    }
+    try {
+      processes.startReplica(request.plan());
+    } finally {
+      starts = false;
+    }
+  }
+
+  AgentCall.Mounted mount(ClusterPlan plan) {
+    synchronized (this) {
+      checkNotEnding();
+      starts = true;
+    }
+    try {
+      return processes.mount(plan);
+    } finally {
+      starts = false;
+    }
+  }
+
+  @GuardedBy("this")
+  private void checkNotEnding() {
+    if (ends) {
+      throw new CommandException("its agent has got a signal, and is ending");
+    }
+  }
+
+  synchronized void keep(ClusterPlan plan) throws IOException {
+    checkNotEnding();
+    work.store(plan);
+    rollsBack = false;
+  }
+
+  /** Removes all, and waits for the guards, which end when they notice. */
+  void removeAndAwaitGuards() throws IOException, InterruptedException {
+    List<Long> guards = guards();
+    remove();
+    HostProcesses.await(
+        () -> guards.stream().allMatch(pid -> Processes.startOf(pid) == 0), LOCK_WAIT);
+  }
+
+  private synchronized void remove() throws IOException, InterruptedException {
+    Optional<ClusterPlan> plan = work.plan();
+    if (plan.isPresent()) {
+      processes.remove(plan.get());
+      work.clear();
+    }
+    rollsBack = false;
+  }
+
+  /** The other agents that stay for this cluster. */
+  private List<Long> guards() throws IOException {
+    List<Long> living = new ArrayList<>();
+    for (Path file : work.entries(GUARD + "*")) {
+      long pid = Long.parseLong(String.valueOf(file.getFileName()).substring(GUARD.length()));
+      try {
+        if (pid != ProcessHandle.current().pid()
+            && Files.readString(file).equals("" + Processes.startOf(pid))) {
+          living.add(pid);
+        }
+      } catch (NoSuchFileException e) {
+        return living; // the cluster is being removed
+      }
+    }
+    return living;
+  }
+
+  /** Does what the table says. A guard calls it again when it gets a signal. */
+  synchronized void end(boolean bySignal) throws IOException, InterruptedException {
+    ends = true;
+    boolean jobEnds = bySignal && isGuard();
+    try {
+      if (rollsBack && !jobEnds) {
+        drainIfJoined();
+      }
+      if (rollsBack || jobEnds) {
+        abortStart();
+        remove();
+      }
+      if ((lock.isOpen() || jobEnds) && !work.hasPlan()) {
+        work.delete();
+      }
+    } finally {
+      lock.close();
+    }
+  }
+
+  private boolean isGuard() {
+    return Files.exists(guardFile());
+  }
+
+  private Path guardFile() {
+    return work.path().resolve(GUARD + ProcessHandle.current().pid());
+  }
+
+  /** A process that is about to be started must not escape the removal. */
+  private void abortStart() throws InterruptedException {
+    HostProcesses.await(
+        () -> {
+          boolean over = !starts;
+          ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly);
+          return over;
+        },
+        LOCK_WAIT);
+  }
+
+  /** Programs on other hosts may have put files on this host since it joined. */
+  @GuardedBy("this")
+  private void drainIfJoined() throws IOException, InterruptedException {
+    if (work.plan().map(ClusterPlan::provisional).orElse(true)) {
+      return;
+    }
+    HostProcesses.await(() -> !starts, LOCK_WAIT);
+    if (starts || !processes.nodeRuns()) {
+      return;
+    }
+    Process drain =
+        new ProcessBuilder(
+                System.getProperty("regionfs.launcher"), "umount", "--drain", "" + mountPoint())
+            .redirectInput(new File("/dev/null"))
+            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+            .redirectError(ProcessBuilder.Redirect.DISCARD)
+            .start();
+    if (!drain.waitFor(DRAIN.toSeconds(), TimeUnit.SECONDS) || drain.exitValue() != 0) {
+      drain.destroyForcibly();
+      rollsBack = false;
+      throw new CommandException(
+          "it stays in the cluster, because files may be on it already: run 'up' with it again");
+    }
+  }
+
+  /** If this agent is a guard, waits until {@code down} has removed the cluster. */
+  void guard() throws InterruptedException {
+    while (isGuard()) {
+      TimeUnit.MILLISECONDS.sleep(GUARD_MILLIS);
+    }
+  }
+}

@@ -1,0 +1,83 @@
+package io.regionfs.cli.up.agent;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.posix.MountTable;
+import io.regionfs.threads.DaemonThreads;
+import java.io.IOException;
+import java.nio.file.FileVisitResult;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** Uses the mount as a program would, to see that it works and what is in it. */
+record MountProbe(Path mountPoint) {
+  private static final long COUNT_MILLIS = 5000;
+
+  /** Without a mount, the empty directory beneath would pass for the cluster's files. */
+  void checkMounted() {
+    if (!MountTable.now().isRegionFs(mountPoint)) {
+      throw new CommandException(mountPoint + " is not mounted: run 'regionfs up' again");
+    }
+  }
+
+  /** Each file has its name as its content. */
+  void write(List<String> names) throws IOException {
+    checkMounted();
+    for (String name : names) {
+      Files.writeString(mountPoint.resolve(name), name, StandardOpenOption.CREATE_NEW);
+    }
+  }
+
+  void read(List<String> names) throws IOException {
+    checkMounted();
+    for (String name : names) {
+      if (!Files.readString(mountPoint.resolve(name)).equals(name)) {
+        throw new IOException(mountPoint.resolve(name) + " differs from what was written");
+      }
+    }
+  }
+
+  void remove(List<String> names) throws IOException {
+    for (String name : names) {
+      Files.deleteIfExists(mountPoint.resolve(name));
+    }
+  }
+
+  /** The walk has a thread of its own, because a mount without its service does not answer. */
+  AgentCall.Contents count() throws InterruptedException {
+    checkMounted();
+    AtomicLong files = new AtomicLong();
+    AtomicLong bytes = new AtomicLong();
+    AtomicBoolean complete = new AtomicBoolean();
+    Runnable walk =
+        () -> {
+          try {
+            Files.walkFileTree(
+                mountPoint,
+                new SimpleFileVisitor<Path>() {
+                  @Override
+                  public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
+                    files.incrementAndGet();
+                    bytes.addAndGet(attributes.isRegularFile() ? attributes.size() : 0);
+                    return Thread.currentThread().isInterrupted()
+                        ? FileVisitResult.TERMINATE
+                        : FileVisitResult.CONTINUE;
+                  }
+                });
+            complete.set(true);
+          } catch (IOException e) {
+            complete.set(false);
+          }
+        };
+    Thread counter = DaemonThreads.start(walk, "count");
+    counter.join(COUNT_MILLIS);
+    boolean all = complete.get();
+    counter.interrupt();
+    return new AgentCall.Contents(files.get(), bytes.get(), all);
+  }
+}

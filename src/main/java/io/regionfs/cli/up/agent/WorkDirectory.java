@@ -1,0 +1,170 @@
+package io.regionfs.cli.up.agent;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Json;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.posix.Processes;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * The private directory with all that a host keeps for a cluster of {@code up}, except the lent
+ * memory. Its name is {@code regionfs-up-UID-MOUNT-HOST}, where MOUNT is a hash of the mount point.
+ *
+ * <pre>
+ * cluster.json   the {@link ClusterPlan}
+ * secret
+ * node, replica  state directories
+ * lock           held by the agent that is at work
+ * guard-PID      an agent that stays as a step of a Slurm job
+ * program-SIZE   RegionFS, if it was brought along
+ * </pre>
+ *
+ * <p>The host on which {@code up} ran has one without HOST, with only the plan.
+ */
+public record WorkDirectory(Path path) {
+  /** Local to each host, which a home directory seldom is. */
+  public static final Path DEFAULT_PARENT = Path.of("/tmp");
+
+  private static final String PLAN = "cluster.json";
+  private static final int OTHERS = 0077;
+  private static final int TYPE = 0170000;
+  private static final int DIRECTORY = 0040000;
+  private static final int LONGEST_HOST = 32;
+
+  /** The part of the name after the user's number. */
+  public static String name(String mountPoint, String host) {
+    boolean plain = host.length() <= LONGEST_HOST && host.matches("[A-Za-z0-9._-]*");
+    return hash(mountPoint) + "-" + (plain ? host : hash(host));
+  }
+
+  private static String hash(String text) {
+    UUID hash = UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8));
+    return "%016x".formatted(hash.getLeastSignificantBits());
+  }
+
+  /** Where this host notes a cluster that it has started. */
+  public static WorkDirectory ofNote(String mountPoint) {
+    return new WorkDirectory(
+        DEFAULT_PARENT.resolve("regionfs-up-" + user() + "-" + name(mountPoint, "")));
+  }
+
+  /** The cluster that this host has started there, or else is a member of. Not that of a job. */
+  public static Optional<ClusterPlan> knownPlan(String mountPoint) throws IOException {
+    String glob = ofNote(mountPoint).path.getFileName() + "*";
+    for (Path path : new WorkDirectory(DEFAULT_PARENT).entries(glob)) {
+      WorkDirectory directory = new WorkDirectory(path);
+      Optional<ClusterPlan> plan = directory.isOurs() ? directory.plan() : Optional.empty();
+      if (plan.isPresent() && plan.get().job().isEmpty()) {
+        return plan;
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static String user() {
+    return Integer.toUnsignedString(Processes.ownUser());
+  }
+
+  /** Anybody can make a directory or a link of this name in /tmp. */
+  public boolean isOurs() throws IOException {
+    try {
+      Map<String, Object> found =
+          Files.readAttributes(path, "unix:uid,mode", LinkOption.NOFOLLOW_LINKS);
+      return Integer.valueOf(Processes.ownUser()).equals(found.get("uid"))
+          && found.get("mode") instanceof Integer mode
+          && (mode & (TYPE | OTHERS)) == DIRECTORY;
+    } catch (NoSuchFileException e) {
+      return false;
+    }
+  }
+
+  public void make() throws IOException {
+    Directories.makePrivate(path);
+    if (!isOurs()) {
+      throw new CommandException(path + " is not a private directory of this user: remove it");
+    }
+  }
+
+  public Optional<ClusterPlan> plan() throws IOException {
+    try {
+      String text = Files.readString(path.resolve(PLAN));
+      return Optional.of(Json.convert(Json.parseObject(text), ClusterPlan.class));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    } catch (IllegalArgumentException e) {
+      throw new CommandException(
+          path.resolve(PLAN) + " is damaged: unmount with 'regionfs umount', and remove " + path,
+          e);
+    }
+  }
+
+  public void store(ClusterPlan plan) throws IOException {
+    Path unfinished = Files.writeString(path.resolve(PLAN + ".new"), Json.write(plan));
+    Files.move(unfinished, path.resolve(PLAN), StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  boolean hasPlan() {
+    return Files.exists(path.resolve(PLAN));
+  }
+
+  Path secret() {
+    return path.resolve("secret");
+  }
+
+  Path node() {
+    return path.resolve("node");
+  }
+
+  Path replica() {
+    return path.resolve("replica");
+  }
+
+  Path lock() {
+    return path.resolve("lock");
+  }
+
+  /** In the order of their names; none if the directory is gone. */
+  List<Path> entries(String glob) throws IOException {
+    List<Path> found = new ArrayList<>();
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(path, glob)) {
+      entries.forEach(found::add);
+    } catch (NoSuchFileException e) {
+      return List.of();
+    }
+    return found.stream().sorted().toList();
+  }
+
+  /** Deletes the cluster's state. The plan goes last, so that an interrupted removal is found. */
+  void clear() throws IOException {
+    for (Path entry : entries("{secret,node,replica,guard-*}")) {
+      delete(entry);
+    }
+    Files.deleteIfExists(path.resolve(PLAN));
+  }
+
+  public void delete() throws IOException {
+    delete(path);
+  }
+
+  /** Follows no link. Another agent may delete the same files at the same time. */
+  private static void delete(Path path) throws IOException {
+    if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
+      for (Path entry : new WorkDirectory(path).entries("*")) {
+        delete(entry);
+      }
+    }
+    Files.deleteIfExists(path);
+  }
+}

@@ -1,0 +1,59 @@
+# Finds this build of RegionFS on a host, or receives it, and becomes the agent. 'sh' reads this text from its stdin, which
+# afterwards carries the agent's calls. So all work is in 'main', which is called by the last line.
+# AgentScript puts the variables in front, and 'receive_all', which calls 'receive' for each file of the program.
+# shellcheck shell=sh disable=SC2154
+
+fail() {
+  printf '%s\n' "$1" >&2
+  exit 1
+}
+
+has_size() { [ -f "$1" ] && [ "$(wc -c <"$1")" -eq "$2" ]; }
+
+is_this_build() {
+  [ -x "$1" ] && top=$(readlink -f -- "$1") || return 1
+  has_size "${top%/*/*}/lib/$jar" "$jar_bytes" || has_size "${top%/*/*}/target/$jar" "$jar_bytes"
+}
+
+# shellcheck disable=SC3067 # dash, bash and busybox have -O
+is_ours() { [ ! -L "$work" ] && [ -d "$work" ] && [ -O "$work" ]; }
+
+# receive NUMBER BYTES PATH. Each file is asked for by itself, because 'head' may read more than it prints.
+receive() {
+  printf 'regionfs-agent {"wantsFile":%s}\n' "$1"
+  if ! head -c "$2" >"$new/$3" || ! has_size "$new/$3" "$2"; then
+    fail "cannot copy the program to $work: make room there, or give --state-dir"
+  fi
+}
+
+bring() {
+  command -v bash >/dev/null || fail "bash is missing: apt-get install bash"
+  mkdir -p -- "$base" && { mkdir -m 700 -- "$work" 2>/dev/null || :; }
+  is_ours || fail "cannot make a directory $work of this user's own: give --state-dir"
+  new=$program.$$
+  trap 'rm -rf -- "$new"; rmdir -- "$work" 2>/dev/null' EXIT
+  trap 'exit 1' HUP PIPE TERM
+  mkdir -p -- "$new/scripts" "$new/lib/native"
+  receive_all
+  [ "$(uname -m)" = "$machine" ] || rm -r -- "$new/lib/native"
+  chmod 700 -- "$new/scripts/regionfs"
+  [ -x "$new/scripts/regionfs" ] || fail "programs cannot run from $base (noexec): install RegionFS, or give --state-dir"
+  "$new/scripts/regionfs" --version >/dev/null </dev/null || exit 1 # it says what Java it needs
+  mv -T -- "$new" "$program" || exit 1
+  trap - EXIT HUP PIPE TERM
+}
+
+main() {
+  cd / || exit 1
+  unset REGIONFS_SECRET_FILE REGIONFS_ENCRYPT
+  work=$base/regionfs-up-$(id -u)-$name
+  program=$work/program-$jar_bytes
+  export ROCKSDB_SHAREDLIB_DIR="$work" # a replica that has to unpack that library would leave it in /tmp
+  for candidate in "$launcher" "$(command -v regionfs)"; do
+    if is_this_build "$candidate"; then exec "$candidate" agent "$work"; fi
+  done
+  { is_ours && is_this_build "$program/scripts/regionfs"; } || bring
+  exec "$program/scripts/regionfs" agent "$work"
+}
+
+main

@@ -1,0 +1,86 @@
+package io.regionfs.cli;
+
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import io.regionfs.posix.Processes;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The hosts of {@code scripts/ssh-hosts}: login, and gpu01 and so on with a real sshd each. In
+ * their scripts, {@code regionfs} is this build, and the working directory is one that all share.
+ */
+@SuppressWarnings("try") // an interrupt while the hosts are removed ends the test
+final class SshHosts implements AutoCloseable {
+  private static final Path SCRIPT = Shell.TOP.resolve("scripts/ssh-hosts");
+
+  /** Prints what RegionFS has on a host: files, mounts and processes. */
+  private static final String TRACES =
+      """
+      ls -d /tmp/regionfs-up* /tmp/librocksdb* /dev/shm/*
+      grep -E '^regionfs | fuse.regionfs ' /proc/mounts
+      ps -eo stat=,comm=,args= | awk '$1 !~ /Z/ && $2 ~ /^(java|ssh|srun|tar|tail)$/'""";
+
+  final Path shared;
+  private final Shell shell = new Shell(Map.of());
+  private final int count;
+
+  SshHosts(int count) throws IOException, InterruptedException {
+    assumeThat(Processes.ownUser()).as("root, to make namespaces").isZero();
+    assumeThat(Path.of("/usr/sbin/sshd")).as("openssh-server is installed").exists();
+    assumeThat(Files.isWritable(Path.of("/dev/fuse"))).as("/dev/fuse may be opened").isTrue();
+    assumeThat(shell.run("unshare", "--net", "--mount", "--pid", "--fork", "true").exit())
+        .as("namespaces can be made")
+        .isZero();
+    this.count = count;
+    shared = Files.createTempDirectory("ssh-hosts").toRealPath();
+    shell.run(SCRIPT, "up", shared, count).succeeded();
+  }
+
+  void startSlurm() throws IOException, InterruptedException {
+    shell.run(SCRIPT, "slurm", shared).succeeded();
+  }
+
+  /** Runs lines of bash as root. */
+  Shell.Result on(String host, String script) throws IOException, InterruptedException {
+    String prelude = "cd \"$1\"; PATH=$2:$PATH; unset REGIONFS_RUNTIME_DIR\n";
+    return shell.run(
+        SCRIPT,
+        "exec",
+        shared,
+        host,
+        "bash",
+        "-c",
+        prelude + script,
+        "bash",
+        shared,
+        Shell.TOP.resolve("scripts"));
+  }
+
+  /** What RegionFS has left on any host. */
+  String traces() {
+    List<String> found = new ArrayList<>();
+    try {
+      for (int i = 0; i <= count; i++) {
+        String host = i == 0 ? "login" : "gpu%02d".formatted(i);
+        on(host, TRACES).out().lines().forEach(line -> found.add(host + ": " + line));
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    } catch (InterruptedException e) {
+      throw new IllegalStateException(e);
+    }
+    return String.join("\n", found);
+  }
+
+  @Override
+  public void close() throws IOException, InterruptedException {
+    shell.run(SCRIPT, "down", shared).succeeded();
+    shell.run("rm", "-rf", "--one-file-system", shared).succeeded();
+  }
+}

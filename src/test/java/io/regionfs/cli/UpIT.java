@@ -1,0 +1,146 @@
+package io.regionfs.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+
+/** {@code up}, {@code down} and {@code run} on hosts that know nothing but ssh, or Slurm. */
+@SuppressWarnings("try") // the fixture may be interrupted
+class UpIT {
+  private static final String TREE =
+      """
+      mkdir -p in/small in/empty in/read-only
+      for i in $(seq 20); do echo "$i" >in/small/$i; done
+      head -c 1M /dev/urandom >in/large; ln in/large in/small/linked; ln -s small in/link
+      truncate -s 1G in/sparse; touch in/-v in/read-only/$'not \\xff UTF-8\\n'; chmod 555 in/read-only
+      """;
+
+  /** Defines m, a mount point that no shell may get to see. */
+  private static final String ODD = "m='/mnt/a b;touch ran $(touch ran)\"'\\''x'\n";
+
+  @Test
+  void aClusterComesUpGrowsAndGoesDownWithItsFilesSaved() throws Exception {
+    try (SshHosts hosts = new SshHosts(4)) {
+      String up = ODD + "regionfs up \"$m\" ";
+      assertThat(
+              hosts
+                  .on("login", TREE + up + "--hosts 'gpu[01-03]' --memory 32M --stage-in in --json")
+                  .succeeded()
+                  .out())
+          .contains("10.79.0.101:7472", "10.79.0.102:7472", "10.79.0.103:7472");
+      hosts.on("gpu02", ODD + "echo new >\"$m/small/1\"").succeeded();
+      assertThat(
+              hosts
+                  .on(
+                      "gpu02",
+                      "secret=$(tail -n 1 /tmp/regionfs-up-*/secret) && cat /proc/[0-9]*/{cmdline,environ} | grep -ac \"$secret\"")
+                  .out())
+          .isEqualTo("0\n");
+
+      assertThat(hosts.on("login", up + "--hosts 'gpu[01-04]' --stage-in in").succeeded().out())
+          .contains("is up on 4 hosts (new: gpu04): 128 MiB");
+      assertThat(hosts.on("gpu04", ODD + "cat \"$m/small/1\"").out()).isEqualTo("new\n");
+
+      String down = ODD + "regionfs down \"$m\" ";
+      assertThat(hosts.on("gpu04", down + "--dry-run").succeeded().out())
+          .contains("26 files (1.0 GiB) would be lost");
+      Shell.Result refused =
+          hosts.on("login", "mkdir -p bad/large/in-the-way\n" + down + "--stage-out bad");
+      assertThat(refused.exit()).isOne();
+      assertThat(refused.err()).contains("cannot write", "large", "stays up with its files");
+
+      assertThat(hosts.on("login", down + "--stage-out out").succeeded().err())
+          .contains("on 4 hosts");
+      assertThat(hosts.traces()).isEmpty();
+      String list = "find . -mindepth 1 ! -name 1 -printf '%p %y %m %n %T@\\n' | sort";
+      assertThat(hosts.on("login", "cd out; " + list).out())
+          .isEqualTo(hosts.on("login", "cd in; " + list).out());
+      hosts
+          .on("login", "cmp in/large out/large && [ $(stat -c %b out/sparse) -lt 1000 ]")
+          .succeeded();
+      assertThat(hosts.shared.resolve("out/small/1")).hasContent("new");
+      assertThat(hosts.on("gpu01", "ls ran /ran /run/home/ran").out()).isEmpty();
+    }
+  }
+
+  @Test
+  void hostsThatFailAreNamedAndNothingIsLeft() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      hosts
+          .on(
+              "gpu02",
+              "mount -t tmpfs none /dev && mknod -m 666 /dev/null c 1 3 && mknod /dev/urandom c 1 9")
+          .succeeded();
+      Shell.Result examined =
+          hosts.on(
+              "login",
+              "ip route add unreachable 10.79.0.99; regionfs up /mnt/r --hosts 'gpu[00-02]'");
+      assertThat(examined.exit()).isOne();
+      assertThat(examined.err())
+          .contains(
+              "gpu00: ssh: connect to host gpu00", "gpu02: /dev/fuse is missing: modprobe fuse");
+      assertThat(hosts.traces()).isEmpty();
+
+      hosts.on("gpu02", "umount -l /dev; mkdir -p /mnt/r/in-the-way").succeeded();
+      Shell.Result mounted =
+          hosts.on("login", "regionfs up /mnt/r --hosts gpu01,gpu02 --memory 32M");
+      assertThat(mounted.exit()).isOne();
+      assertThat(mounted.err()).containsPattern("gpu02: .*not empty");
+      assertThat(hosts.traces()).isEmpty();
+    }
+  }
+
+  /** The user's program lies where only the host login sees it. */
+  @Test
+  void aUserBringsTheProgramAlongAndAllEndsWhenRunIsKilled() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      String run =
+          """
+          mkdir -p /tmp/own/scripts /tmp/own/lib; cp "$(command -v regionfs)" /tmp/own/scripts; cp '%s' /tmp/own/lib
+          chmod -R a+rX /tmp/own; chown 1234 .
+          HOME=/run/home setpriv --reuid 1234 --regid 1234 --clear-groups /tmp/own/scripts/regionfs run /mnt/r --hosts gpu01,gpu02 \\
+            --memory 32M -- sh -c 'ssh gpu01 "id -un >/mnt/r/who" && ssh gpu02 cat /mnt/r/who && touch ready && tail -f /dev/null' \\
+            >log 2>&1 &
+          while [ ! -e ready ] && kill -0 $!; do sleep 0.1; done
+          kill -KILL $!; cat log"""
+              .formatted(Shell.jar());
+      assertThat(hosts.on("login", run).out()).contains("is up on 2 hosts", "guest\n");
+      Shell.await("nothing is left", () -> hosts.traces().isEmpty());
+    }
+  }
+
+  @Test
+  void aJobHasItsFilesystemUntilItEnds() throws Exception {
+    assumeThat(Path.of("/usr/sbin/slurmd")).as("slurmd is installed").exists();
+    assumeThat(Path.of("/usr/sbin/slurmctld")).as("slurmctld is installed").exists();
+    try (SshHosts hosts = new SshHosts(2)) {
+      hosts.startSlurm();
+      Files.writeString(
+          hosts.shared.resolve("job"),
+          """
+          #!/bin/bash
+          export LC_ALL=C
+          regionfs run /mnt/r --memory 32M --stage-out out -- srun sh -c 'echo "$LC_ALL" >"$REGIONFS_MOUNT/$(hostname)"; exit 7'
+          echo "exit code $?"
+          regionfs up /mnt/r --memory 32M
+          touch ready
+          sleep 600
+          """);
+      String log =
+          hosts
+              .on(
+                  "login",
+                  """
+                  job=$(sbatch --parsable --nodes=2 --output=log job)
+                  while [ ! -e ready ] && [ -n "$(squeue --noheader)" ]; do sleep 0.2; done
+                  ssh gpu02 grep -c /mnt/r /proc/mounts; scancel "$job"; cat log""")
+              .out();
+      assertThat(log).startsWith("1\n").contains("exit code 7\n", "\n/mnt/r is up on 2 hosts");
+      assertThat(hosts.shared.resolve("out/gpu02")).hasContent("C");
+      Shell.await("nothing is left", () -> hosts.traces().isEmpty());
+    }
+  }
+}

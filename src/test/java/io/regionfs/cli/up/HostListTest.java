@@ -1,0 +1,59 @@
+package io.regionfs.cli.up;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class HostListTest {
+  @Test
+  void rangesKeepTheirDigits() {
+    assertThat(HostList.parse("gpu[08-10,3], alice@big.example,r[1-2]n[9-10],gpu09,fd00::1,"))
+        .containsExactly(
+            "gpu08",
+            "gpu09",
+            "gpu10",
+            "gpu3",
+            "alice@big.example",
+            "r1n9",
+            "r1n10",
+            "r2n9",
+            "r2n10",
+            "fd00::1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "a b;c",
+        "-oProxyCommand=x",
+        "u@-x",
+        "$(x)",
+        "a`x`",
+        "a\nb",
+        "a'",
+        "a[1-",
+        "a[]",
+        "a[3-1]",
+        "a[x]",
+        "a/b",
+        "a[0-999999999]",
+        "a[1-99][1-99][1-99][1-99]"
+      })
+  void whatIsNoListIsRefused(String list) {
+    assertThatIllegalArgumentException().isThrownBy(() -> HostList.parse(list));
+  }
+
+  @Test
+  void theHostFilesOfOtherProgramsAreRead() {
+    String file = "\ufeff# rack 1\r\na slots=4 max_slots=8\r\n\r\nb:2\na\nc[1-2] # new\nfd00::1";
+    assertThat(HostList.ofFile(file.getBytes(StandardCharsets.UTF_8)))
+        .containsExactly("a", "b", "c1", "c2", "fd00::1");
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> HostList.ofFile("a\nb c;d\n".getBytes(StandardCharsets.UTF_8)))
+        .withMessageStartingWith("line 2: 'b c;d' is not a host name");
+  }
+}
