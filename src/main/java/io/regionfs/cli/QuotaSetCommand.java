@@ -105,12 +105,25 @@ final class QuotaSetCommand implements Callable<Integer> {
 
   private long size(String text) {
     try {
-      return UserInput.is(text, NONE)
-          ? 0
-          : UserInput.size(text, () -> Capacities.filesystem(directory));
+      return UserInput.is(text, NONE) ? 0 : UserInput.size(text, this::clusterBytes);
     } catch (IllegalArgumentException e) {
       throw wrong("--bytes: " + e.getMessage() + "; 'none' removes the limit");
     }
+  }
+
+  /** Not from statfs(2), which shows a quota as the size of the filesystem. */
+  private long clusterBytes() {
+    Long lent =
+        MountedPath.of(directory)
+            .node()
+            .control()
+            .ask(ControlCommand.STATUS)
+            .capacity()
+            .clusterBytes();
+    if (lent == null) {
+      throw new CommandException("the metadata service does not answer: see 'regionfs status'");
+    }
+    return lent;
   }
 
   private long number(String text) {

@@ -65,13 +65,13 @@ final class TopTable {
   }
 
   /**
-   * @param skip how many hosts, caches and files are left out at the beginning
+   * @param skip how many problems, hosts, caches and files are left out at the beginning
    */
   static List<Line> of(
       ActivityReply report, Order order, boolean reverse, int skip, Screen screen) {
     TopTable table = new TopTable(screen);
     List<Host> hosts = new ArrayList<>(report.hosts());
-    table.summary(report, hosts);
+    table.summary(report, hosts, skip);
     hosts.sort(comparator(order, reverse));
     table.hosts(hosts, skip);
     if (!report.caches().isEmpty()) {
@@ -106,7 +106,7 @@ final class TopTable {
     };
   }
 
-  private void summary(ActivityReply report, List<Host> hosts) {
+  private void summary(ActivityReply report, List<Host> hosts, int skip) {
     long down = hosts.stream().filter(host -> "down".equals(host.state())).count();
     NodeStatus.Service metadata = report.metadata();
     LocalTime time =
@@ -138,7 +138,7 @@ final class TopTable {
               sum(hosts, Host::pageCacheMisses),
               sum(hosts, Host::pageCacheRecalls)));
     }
-    for (NodeStatus.Trouble trouble : report.trouble()) {
+    for (NodeStatus.Trouble trouble : report.trouble().stream().skip(skip).toList()) {
       sentence("TROUBLE ", problem(trouble), Style.TROUBLE);
       sentence("     -> ", cure(trouble), Style.TROUBLE);
     }

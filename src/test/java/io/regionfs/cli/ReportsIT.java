@@ -2,10 +2,13 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.admin.ControlClient;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
+import io.regionfs.admin.QuotaMessages;
 import io.regionfs.auth.SecretFile;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -87,6 +90,19 @@ class ReportsIT {
             mounts.node(one).control().ask(ControlCommand.ACTIVITY, now).hosts().stream()
                 .anyMatch(host -> host.copies() == 1 && host.copyBytes() > 0));
     assertThat(text("check", "--json", one)).isEqualTo("{\"files\":1,\"problems\":[]}\n");
+  }
+
+  @Test
+  void aPercentageIsOfTheClusterAlsoUnderAQuota() throws Exception {
+    ControlClient node = mounts.node(one).control();
+    Path limited = one.resolve("d/e");
+    long inode = (long) Files.getAttribute(limited, "unix:ino");
+    var unused =
+        node.ask(
+            ControlCommand.QUOTA_SET, new QuotaMessages.SetLimits(null, 1L << 20, null, inode));
+    mounts.shell.regionfs("quota", "set", limited, "--bytes", "25%").succeeded();
+    long lent = mounts.node(one).lentBytes() + mounts.node(two).lentBytes();
+    assertThat(node.ask(ControlCommand.QUOTA_LIST).quotas().get(0).maxBytes()).isEqualTo(lent / 4);
   }
 
   @Test
