@@ -8,6 +8,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.FileGroups;
+import io.regionfs.proto.RoomNeed;
 import io.regionfs.replication.FileHomes;
 import java.util.List;
 
@@ -35,6 +36,13 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
   @Override
   public FileGroups filesHere(long after) {
     return metadata.filesAt(self(), after);
+  }
+
+  @Override
+  public void evictForBackup(InodeId file, long bytes) {
+    if (metadata.evictions().isActive()) {
+      var unused = metadata.evictions().makeRoom(RoomNeed.ROOM_NEED_REPLICA, self(), bytes, file);
+    }
   }
 
   @Override

@@ -17,6 +17,7 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.proto.RoomNeed;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.proto.TakeOverProgressOrBuilder;
@@ -28,6 +29,7 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.DoubleSupplier;
@@ -136,11 +138,19 @@ final class MoveControl {
   }
 
   /** Null if only a backup is to move, and no host can take it. */
-  private static @Nullable ClusterNode withRoom(
-      Attributes file, NodeId from, List<ClusterNode> lenders) {
+  private @Nullable ClusterNode withRoom(Attributes file, NodeId from, List<ClusterNode> lenders) {
     long share = file.allocatedBytes() / file.layout().parts().size();
-    return Placer.among(lenders)
-        .forMove(file.layout(), from, share)
+    Placer placer = Placer.among(lenders);
+    int emptied =
+        placer.except(file.layout().hosts()).emptiest(1, share).isEmpty()
+            ? metadata
+                .evictions()
+                .makeRoom(RoomNeed.ROOM_NEED_REPLICA, from, share, file.inode())
+                .getHost()
+            : 0;
+    return (emptied != 0
+            ? Optional.of(new NodeId(emptied))
+            : placer.forMove(file.layout(), from, share))
         .flatMap(id -> lenders.stream().filter(node -> node.id().equals(id)).findAny())
         .orElse(null);
   }

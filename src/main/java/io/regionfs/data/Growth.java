@@ -9,6 +9,7 @@ import io.regionfs.placement.Placer;
 import io.regionfs.proto.Room;
 import io.regionfs.proto.RoomNeed;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +33,12 @@ final class Growth {
   private static final int MOST_CHANGES = 64;
   private static final long MOVING_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final long MOVING_PAUSE_MILLIS = 20;
+
+  /**
+   * Other writers may take the room first. But ENOSPC can also have a cause that no eviction cures.
+   */
+  private static final int MOST_EVICTIONS = 24;
+
   private static final int MOST_EVICTIONS_ELSEWHERE = 8;
 
   /** After this time, the list of nodes shows what a host has freed. */
@@ -44,6 +51,7 @@ final class Growth {
   private final Set<NodeId> failed = new HashSet<>();
   private int moves;
   private int changes;
+  private int evictions;
   private int evictionsElsewhere;
 
   /** For an operation that needs memory for a range. */
@@ -63,7 +71,9 @@ final class Growth {
     if (++changes > MOST_CHANGES) {
       throw full.failure();
     }
-    NodeId host = known.part(full.part()).primary();
+    // The refusal may also be that of a backup.
+    List<NodeId> hosts = known.part(full.part()).upToDate();
+    NodeId host = hosts.get(evictions % hosts.size());
     try {
       if (evict(RoomNeed.ROOM_NEED_IF_ALL_FULL, host)) {
         return null;
@@ -96,7 +106,11 @@ final class Growth {
 
   /** Returns whether files were evicted at the host. */
   private boolean evict(RoomNeed need, NodeId host) {
-    return regions.metadata().evictions().makeRoom(need, host, length, inode).getMade();
+    boolean made =
+        evictions < MOST_EVICTIONS
+            && regions.metadata().evictions().makeRoom(need, host, length, inode).getMade();
+    evictions += made ? 1 : 0;
+    return made;
   }
 
   /**

@@ -53,6 +53,9 @@ final class Evictions implements AutoCloseable {
 
   private static final long PAUSE_MILLIS = 20;
 
+  /** After this time, the load that a host has reported shows an eviction. */
+  private static final long LOADS_NANOS = TimeUnit.MILLISECONDS.toNanos(700);
+
   /** How often victims are chosen anew for one request, because programs have opened them. */
   private static final int MOST_CHOICES = 20;
 
@@ -73,6 +76,9 @@ final class Evictions implements AutoCloseable {
 
   /** When a host last got room, by System.nanoTime. Only the thread uses it. */
   private final Map<Integer, Long> relievedAt = new HashMap<>();
+
+  /** When files were last evicted by the load of their host alone. Only the thread uses it. */
+  private long chosenHostAt = System.nanoTime() - LOADS_NANOS;
 
   private volatile boolean needed;
 
@@ -220,10 +226,11 @@ final class Evictions implements AutoCloseable {
 
   private @Nullable Room atHost(MakeRoom ask, long arrived) throws InterruptedException {
     Long relieved = relievedAt.get(ask.getHost());
-    if (relieved != null
-        && relieved - arrived > 0
-        && ask.getNeed() != RoomNeed.ROOM_NEED_ELSEWHERE) {
+    if (relieved != null && relieved - arrived > 0 && HostRoom.isForNamedHost(ask)) {
       return Room.newBuilder().setMade(true).build();
+    }
+    if (!HostRoom.isForNamedHost(ask) && System.nanoTime() - chosenHostAt < LOADS_NANOS) {
+      return null;
     }
     for (int i = 0; i < MOST_CHOICES; i++) {
       HostRoom.Pool pool = hosts.pool();
@@ -242,6 +249,7 @@ final class Evictions implements AutoCloseable {
       if (evict(chosen, plan.host())) {
         boolean unused = findNextHomes();
         relievedAt.put(plan.host(), System.nanoTime());
+        chosenHostAt = HostRoom.isForNamedHost(ask) ? chosenHostAt : System.nanoTime();
         return room.setMade(true).build();
       }
     }

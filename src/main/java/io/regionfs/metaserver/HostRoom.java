@@ -8,6 +8,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.proto.MakeRoom;
 import io.regionfs.proto.Renew;
 import io.regionfs.proto.RoomNeed;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +34,9 @@ final class HostRoom {
 
   /** For so long, a request for room is newer than the load that the host has reported. */
   private static final long FULL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** Each costs a walk through the files. */
+  private static final int MOST_TRIED_HOSTS = 4;
 
   private final Leases leases;
 
@@ -73,9 +77,15 @@ final class HostRoom {
     return true;
   }
 
+  /** If not, the leader chooses the host. */
+  static boolean isForNamedHost(MakeRoom ask) {
+    return ask.getNeed() != RoomNeed.ROOM_NEED_ELSEWHERE
+        && ask.getNeed() != RoomNeed.ROOM_NEED_REPLICA;
+  }
+
   /** Notes a request, before it is planned. */
   void asked(MakeRoom ask) {
-    if (leases.load(ask.getHost()) != null && ask.getNeed() != RoomNeed.ROOM_NEED_ELSEWHERE) {
+    if (leases.load(ask.getHost()) != null && isForNamedHost(ask)) {
       fullAt.put(ask.getHost(), System.nanoTime());
     }
   }
@@ -115,6 +125,9 @@ final class HostRoom {
       if ((optional && !full) || tooLarge) {
         return Plan.NOTHING;
       }
+      if (ask.getNeed() == RoomNeed.ROOM_NEED_REPLICA) {
+        return forReplica(ask, choice, file);
+      }
       if (ask.getNeed() == RoomNeed.ROOM_NEED_ELSEWHERE) {
         return elsewhere(ask, choice, file);
       }
@@ -145,6 +158,30 @@ final class HostRoom {
               .findFirst()
               .orElse(hosts.get(0));
       return new Plan(host, choice.atHost(host, lacking(host, ask), lacking(host, ask), 0));
+    }
+
+    /** Nothing is evicted if a host has room already, or if none can get enough. */
+    private Plan forReplica(MakeRoom ask, VictimChoice choice, Layout file) {
+      List<Integer> hosts =
+          loads.keySet().stream()
+              .filter(host -> takesFiles(host) && file.partOf(new NodeId(host)) < 0)
+              .sorted(Comparator.comparingLong(host -> lacking(host, ask)))
+              .limit(MOST_TRIED_HOSTS)
+              .toList();
+      for (int host : hosts) {
+        long least =
+            Math.max(
+                0,
+                (long) (EvictionCalls.RESERVE_SHARE * load(host).getCapacityBytes())
+                    + ask.getBytes()
+                    - free(load(host)));
+        Chosen chosen =
+            choice.atHost(host, least, least == 0 ? 0 : lacking(host, ask), ask.getInode());
+        if (chosen.enough()) {
+          return new Plan(host, chosen);
+        }
+      }
+      return Plan.NOTHING;
     }
 
     private long lacking(int host, MakeRoom ask) {

@@ -41,7 +41,7 @@ final class ReadOnlyHosts {
 
   private boolean permits(Operation operation) {
     return switch (operation.getOperationCase()) {
-      case OPEN_SESSION -> true;
+      case OPEN_SESSION, UNREADABLE -> true;
       case OPEN -> !operation.getOpen().getWrite() && isReadOnly(operation.getOpen().getNode());
       case OPEN_FILES -> isReadOnly(operation.getOpenFiles().getNode());
       case CLOSE -> permits(operation.getClose());

@@ -23,6 +23,9 @@ public interface FileHomes {
    */
   FileGroups filesHere(long after);
 
+  /** Has files evicted, if no other host has room for a backup of this size. */
+  void evictForBackup(InodeId file, long bytes);
+
   /** Has those of the files that this host has lost evicted that may be. */
   void evictLost(List<InodeId> files);
 

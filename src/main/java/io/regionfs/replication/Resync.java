@@ -59,6 +59,10 @@ final class Resync {
     while (primary.isInUse() && !primary.isComplete()) {
       Backup backup = isMoving() ? null : beginOrEnd();
       if (backup == null) {
+        long bytes = region.slot().allocatedBytes();
+        if (bytes > 0 && !isMoving() && !primary.isComplete()) {
+          hosts.homes().evictForBackup(inode, bytes); // for the next attempt
+        }
         return primary.isComplete();
       }
       boolean wasInSync = backup.isInSync();

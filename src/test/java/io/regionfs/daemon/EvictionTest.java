@@ -220,6 +220,19 @@ class EvictionTest {
   }
 
   @Test
+  void theCacheGivesWayToABackup() throws InterruptedException {
+    ModelFile large = write(alpha, InodeId.ROOT, MEMORY_BYTES / 2);
+    var unused = writeMany(beta, cache, 2 * FILES_PER_HOST);
+
+    set(large.inode, "replicas", "2");
+
+    cluster.eventually(
+        () ->
+            assertThat(cluster.metadata().attributes(large.inode).layout().part(0).inSync())
+                .containsExactly(beta.id()));
+  }
+
+  @Test
   void directoriesThatWereDelegatedAreRecalled() {
     InodeId later = directory(InodeId.ROOT, "later");
     InodeId below = directory(later, "below");

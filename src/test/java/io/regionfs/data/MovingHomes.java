@@ -248,6 +248,9 @@ final class MovingHomes implements AutoCloseable {
     }
 
     @Override
+    public void evictForBackup(InodeId file, long bytes) {}
+
+    @Override
     public void evictLost(List<InodeId> files) {}
 
     @Override
