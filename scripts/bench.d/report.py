@@ -78,6 +78,24 @@ def library():
         "fabric_per_s": measured["fabric_per_s"]}
 
 
+def origin():
+    def total(name, key):
+        return sum(cache[key] for cache in loaded(name)["caches"])
+
+    def in_loop(key):
+        return total("origin.loop.3", key) - total("origin.loop.0", key)
+
+    first, direct = number("origin.first"), number("origin.direct")
+    later, tmpfs = (median_of(lambda r: number(f"origin.{kind}.{r}")) for kind in ("later", "tmpfs"))
+    figures["origin_first_epoch"] = {
+        "ratio": first / direct, "at_least": 3, "files_per_s": first, "origin_files_per_s": direct,
+        "loads_per_file": total("origin.loaded", "loadedBytes") / total("origin.loaded", "bytes")}
+    figures["origin_later_epochs"] = {"ratio": later / tmpfs, "at_least": 0.5, "files_per_s": later, "tmpfs_files_per_s": tmpfs}
+    figures["origin_loop_hits"] = {
+        "ratio": 1 - in_loop("loadedBytes") / (3 * total("origin.loop.0", "bytes")), "at_least": 0.5,
+        "hits": in_loop("hits"), "misses": in_loop("misses")}
+
+
 def pool():
     def compared(name, target):
         measured = loaded(f"pool.{name}")
@@ -405,6 +423,8 @@ if os.path.exists(path("pool.done")):
 if os.path.exists(path("evict.done")):
     evict("pool")
     evict("quota")
+if os.path.exists(path("origin.done")):
+    origin()
 if there("mapping.scan"):
     mapping()
 if there("transport.done"):

@@ -34,6 +34,7 @@ class ArchitectureTest {
           "cache",
           "replication",
           "store",
+          "origin",
           "placement",
           "delegation",
           "metaserver",
@@ -69,6 +70,7 @@ class ArchitectureTest {
           Map.entry("meta", Set.of("rpc", "proto", "model")),
           Map.entry("metaserver", Set.of("auth", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("delegation", Set.of("metaserver", "meta", "proto", "model")),
+          Map.entry("origin", Set.of("data", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("placement", Set.of("meta", "model")),
           Map.entry("data", Set.of("placement", "verbs", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("store", BELOW_STORE),
@@ -79,7 +81,9 @@ class ArchitectureTest {
           Map.entry("fuse", Set.of("fs", "data", "posix", "model")),
           Map.entry(
               "client",
-              Set.of("fs", "data", "meta", "verbs", "auth", "rpc", "proto", "posix", "model")),
+              Set.of(
+                  "fs", "origin", "data", "meta", "verbs", "auth", "rpc", "proto", "posix",
+                  "model")),
           Map.entry("nio", Set.of("client", "fs", "data", "verbs", "posix", "model")),
           Map.entry("structures", Set.of("posix", "model")),
           Map.entry(LIBRARY, Set.of("structures", "data", "verbs", "posix", "model")),

@@ -80,6 +80,28 @@ public record ControlCommand<Q, R>(
           QuotaMessages.Checked.class,
           Duration.ofMinutes(10));
 
+  public static final ControlCommand<CacheMessages.Add, Empty> CACHE_ADD =
+      new ControlCommand<>(
+          "cache-add", CacheMessages.Add.class, Empty.class, Duration.ofMinutes(1));
+
+  public static final ControlCommand<CacheMessages.Refresh, CacheMessages.Import> CACHE_REFRESH =
+      new ControlCommand<>(
+          "cache-refresh",
+          CacheMessages.Refresh.class,
+          CacheMessages.Import.class,
+          Duration.ofMinutes(1));
+
+  public static final ControlCommand<Empty, CacheMessages.Caches> CACHE_LIST =
+      new ControlCommand<>(
+          "cache-list", Empty.class, CacheMessages.Caches.class, Duration.ofMinutes(1));
+
+  public static final ControlCommand<CacheMessages.Remove, CacheMessages.Removed> CACHE_REMOVE =
+      new ControlCommand<>(
+          "cache-remove",
+          CacheMessages.Remove.class,
+          CacheMessages.Removed.class,
+          Duration.ofMinutes(1));
+
   public ControlCommand<Q, R> within(Duration time) {
     return new ControlCommand<>(name, request, reply, time);
   }

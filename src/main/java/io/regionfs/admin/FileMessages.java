@@ -116,9 +116,14 @@ public final class FileMessages {
       return home == host || stripeHosts.contains(host) || copyHosts.contains(host);
     }
 
-    /** False for a file that is known to be empty, so that no host is needed to read it. */
+    /** False if no particular host is needed to read the file: it is empty, or in a cache. */
     public boolean mayHaveBytes() {
-      return size > 0 || unsettled;
+      return (size > 0 || unsettled) && hasHome();
+    }
+
+    /** False also for a file of a cache, whose bytes come from its origin. */
+    public boolean hasHome() {
+      return home != 0;
     }
 
     public boolean isFile() {

@@ -95,9 +95,9 @@ public final class FileMover {
     }
   }
 
-  /** Moves what a walk has found, if it is a file. */
+  /** Moves what a walk has found, if it is a file with a home. */
   public void move(TreeWalk.Found found, String target, long from) {
-    if (found.entry().isFile()) {
+    if (found.entry().hasHome()) {
       move(found.shownPath(), found.entry().inode(), target, from);
     }
   }

@@ -38,8 +38,14 @@ record NameFinder(int root, Progress progress) {
           levels.push(level);
         }
         String name = level.prefix + entry.name();
+        boolean directory = isDirectory(name, entry);
+        if (directory && isCache(name)) {
+          progress.warning(
+              name, "it is a cache, and is left out: 'regionfs cache add' makes it again");
+          continue;
+        }
         receiver.found(name);
-        if (isDirectory(name, entry)) {
+        if (directory) {
           levels.push(new Level(name + "/", list(name).iterator()));
         }
       }
@@ -60,6 +66,15 @@ record NameFinder(int root, Progress progress) {
     } catch (SystemCallException e) {
       progress.problem(directory, "its contents are missing: " + e.getMessage());
       return List.of();
+    }
+  }
+
+  /** Its origin has the files, which may be more than all hosts can hold. */
+  private boolean isCache(String name) {
+    try (DeepPath at = DeepPath.of(root, name)) {
+      return FilesAt.xattr(at.directory(), at.path(), "regionfs.cache") != null;
+    } catch (SystemCallException e) {
+      return false; // reading it fails, too, and is noted then
     }
   }
 

@@ -34,12 +34,13 @@ public final class CacheCalls {
   public static boolean isReading(CacheCall call) {
     return call.hasWant()
         || call.hasRestore()
-        || (call.hasJoin() && call.getJoin().getNumber() == 0);
+        || (call.hasJoin() && call.getJoin().getNumber() == 0)
+        || (call.hasLoad() && call.getLoad().getReplica().getNumber() == 0);
   }
 
   /** Whether {@link #answer} returns at once, so that the transport's thread can call it. */
   public static boolean isQuick(CacheCall call) {
-    return call.hasWant() || call.hasJoin();
+    return call.hasWant() || call.hasJoin() || call.hasLoad();
   }
 
   /** Never waits for another host. Fails with an {@link FsException}, here or in the result. */
@@ -51,6 +52,11 @@ public final class CacheCalls {
       }
       case PREFETCH -> {
         return prefetches.ask(call.getPrefetch());
+      }
+      case LOAD -> {
+        return CompletableFuture.supplyAsync(
+            () -> reply.addAllHolders(files.origins().load(call.getLoad())).build(),
+            files.demanded());
       }
       case JOIN -> reply.addAllHolders(files.peers().tracker().join(call.getJoin()));
       case ANNOUNCE -> call.getAnnounce().getReplicasList().forEach(files.peers().tracker()::note);

@@ -180,6 +180,9 @@ final class Fetch {
     synchronized (this) {
       claimed = Objects.requireNonNull(underWay.remove(piece));
     }
+    if (failure != null && replica.file().hasOrigin()) {
+      replica.evictIfEmpty();
+    }
     endIfOver();
     if (failure == null) {
       claimed.complete(null);

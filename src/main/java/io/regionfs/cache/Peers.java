@@ -12,6 +12,7 @@ import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.CachedList;
+import io.regionfs.proto.Load;
 import io.regionfs.store.CachedReplica;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -73,9 +74,26 @@ final class Peers {
 
   /** The file's home if that can track it, or else a host that all choose by rendezvous hashing. */
   NodeId trackerOf(Attributes file, List<NodeId> living) {
+    if (file.hasOrigin()) {
+      return keeperOf(file.inode());
+    }
     return living.contains(file.home())
         ? file.home()
         : living.stream().max(Comparator.comparing(host -> rank(file.inode(), host))).orElse(self);
+  }
+
+  /** The tracker of a file that has an origin. Each host gets files in proportion to its memory. */
+  NodeId keeperOf(InodeId file) {
+    return metadata.recentNodes().stream()
+        .filter(ClusterNode::isLender)
+        .max(Comparator.comparingDouble(host -> weightedRank(file, host)))
+        .map(ClusterNode::id)
+        .orElse(self);
+  }
+
+  private static double weightedRank(InodeId file, ClusterNode host) {
+    double uniform = (rank(file, host.id()) >>> 11) * 0x1.0p-53;
+    return (host.capacityBytes() + 1) / -Math.log(uniform);
   }
 
   private static long rank(InodeId inode, NodeId host) {
@@ -94,17 +112,19 @@ final class Peers {
    * The replicas from which this host may read, the best first. None if the tracker is silent.
    *
    * @param number of the replica that this host begins to fill; 0: it only reads
+   * @param ticket of the prefetch that has asked for the file; 0: none has
    */
-  List<CachedAt> join(Attributes file, long number) {
+  List<CachedAt> join(Attributes file, long number, long ticket) {
     List<NodeId> living = living();
     NodeId host = trackerOf(file, living);
     CachedAt own = own(file.inode(), number);
+    CacheCall.Builder call =
+        file.hasOrigin()
+            ? CacheCall.newBuilder().setLoad(Load.newBuilder().setReplica(own).setTicket(ticket))
+            : CacheCall.newBuilder().setJoin(own);
     List<CachedAt> holders = List.of();
     try {
-      holders =
-          host.equals(self)
-              ? tracker.join(own)
-              : ask(host, CacheCall.newBuilder().setJoin(own)).getHoldersList();
+      holders = host.equals(self) ? tracker.join(own) : ask(host, call).getHoldersList();
     } catch (FsException e) {
       failed(host, e);
     }

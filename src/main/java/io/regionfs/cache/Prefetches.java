@@ -122,12 +122,19 @@ final class Prefetches implements AutoCloseable {
       if (filling != null && !filling.isWhole()) {
         files.fetchOf(filling).complete();
       }
-      if (filling == null || filling.isEvicted()) {
+      if ((filling == null || filling.isEvicted()) && !isLoadedElsewhere(file)) {
         throw new FsException(
             Errno.ENOSPC,
             "the host has no free memory for it: remove files, or give it more --memory");
       }
       return file.size();
+    }
+
+    /** A cache may be larger than one host. What counts is that its files leave the origin. */
+    private boolean isLoadedElsewhere(Attributes file) {
+      try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
+        return file.hasOrigin() && upstream.awaitPeer();
+      }
     }
   }
 }

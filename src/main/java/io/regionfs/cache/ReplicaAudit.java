@@ -120,6 +120,7 @@ final class ReplicaAudit implements AutoCloseable {
 
   private static void holdUnless(Predicate<NodeId> alive, CachedReplica replica) {
     if (replica.isWhole()
+        && !replica.file().hasOrigin()
         && replica.file().layout().parts().stream()
             .anyMatch(part -> part.upToDate().stream().noneMatch(alive))) {
       replica.setLastCopy(true);
@@ -129,7 +130,10 @@ final class ReplicaAudit implements AutoCloseable {
   /** Another host has found the file lost. */
   boolean willRestore(InodeId inode) {
     CachedReplica replica = cached.find(inode);
-    if (replica == null || !replica.isWhole() || restores.hasFailed(replica)) {
+    if (replica == null
+        || replica.file().hasOrigin()
+        || !replica.isWhole()
+        || restores.hasFailed(replica)) {
       return false;
     }
     replica.setLastCopy(true);
@@ -162,12 +166,12 @@ final class ReplicaAudit implements AutoCloseable {
 
   /** Those whose file may be removed, moved or lost. */
   private Set<CachedReplica> suspects(List<CachedReplica> replicas) {
-    Set<CachedReplica> suspects = new HashSet<>();
+    Set<CachedReplica> suspects = new HashSet<>(files.origins().suspects(replicas));
     Map<NodeId, List<InodeId>> byPrimary = new HashMap<>();
     for (CachedReplica replica : replicas) {
       if (replica.isLastCopy() || files.needsNoReplica(replica.file())) {
         suspects.add(replica);
-      } else {
+      } else if (!replica.file().hasOrigin()) {
         for (NodeId host : replica.file().layout().primaries()) {
           byPrimary.computeIfAbsent(host, key -> new ArrayList<>()).add(replica.inode());
         }
@@ -199,7 +203,7 @@ final class ReplicaAudit implements AutoCloseable {
       return;
     }
     replica.seen(file);
-    boolean last = replica.isWhole() && restores.isLost(file);
+    boolean last = replica.isWhole() && !file.hasOrigin() && restores.isLost(file);
     replica.setLastCopy(last);
     if (last) {
       lost.add(replica);

@@ -1,10 +1,12 @@
 package io.regionfs.cache;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.Origins;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.SealedCache;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -21,6 +23,8 @@ import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,6 +42,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   private final ReplicaAudit audit;
   private final Prefetches prefetches;
   private final CacheCalls calls;
+  private final OriginFiles origins;
 
   /**
    * The parts of a node that the cache borrows.
@@ -53,6 +58,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
       Replicator replicator,
       Regions regions,
       RemoteRegions peers,
+      Origins origins,
       boolean lends) {}
 
   public SealedFiles(Host host) {
@@ -62,6 +68,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     this.lends = host.lends;
     this.peers = new Peers(host.self, host.metadata, host.peers);
     this.threads = new FetchThreads(regions);
+    this.origins = new OriginFiles(host, this);
     this.audit = new ReplicaAudit(host, this);
     this.prefetches = new Prefetches(host.metadata, this);
     this.calls = new CacheCalls(this, cached, audit, prefetches);
@@ -70,6 +77,19 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
 
   public CacheCalls calls() {
     return calls;
+  }
+
+  public OriginFiles origins() {
+    return origins;
+  }
+
+  void withBuffer(Consumer<TransferBuffer> use) {
+    threads.withBuffer(use);
+  }
+
+  /** For work that somebody waits for. */
+  Executor demanded() {
+    return threads.demanded();
   }
 
   Peers peers() {
@@ -99,19 +119,23 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   /** Where the file is kept: the source of last resort. */
   @MustBeClosed
   Region source(Attributes file) {
-    return regions.open(file.inode(), file.layout(), false);
+    return file.hasOrigin()
+        ? origins.source(file)
+        : regions.open(file.inode(), file.layout(), false);
   }
 
   /** All bytes of a small file with one call; null if {@link #source} has to be read instead. */
   byte @Nullable [] readSmallSource(Attributes file) {
-    return file.layout().hasSeveralParts()
+    return file.layout().hasSeveralParts() || file.hasOrigin()
         ? null
         : regions.readSmall(List.of(file.inode()), file.home()).get(file.inode());
   }
 
   /** As {@link CachedReplicas#findOrCreate}. Its bytes come when its {@link Fetch} is asked. */
   @Nullable CachedReplica begin(Attributes file, long ticket) {
-    return lends && !memory.isDraining() ? cached.findOrCreate(file, ticket) : null;
+    return lends && !memory.isDraining()
+        ? cached.findOrCreate(file, ticket, file.hasOrigin() ? origins.describe(file) : null)
+        : null;
   }
 
   Fetch fetchOf(CachedReplica replica) {
@@ -120,7 +144,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
         key ->
             new Fetch(
                 replica,
-                new Upstream(this, replica.file(), replica.number()),
+                new Upstream(this, replica.file(), replica.number(), replica.ticket()),
                 threads,
                 () -> fetches.remove(replica)));
   }

@@ -1,16 +1,12 @@
 package io.regionfs.cache;
 
 import io.regionfs.data.BackingFile;
-import io.regionfs.data.OffsetChecks;
-import io.regionfs.data.PageRuns;
+import io.regionfs.data.ReadOnlyRegion;
 import io.regionfs.data.ReadSink;
-import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
-import io.regionfs.model.RegionStat;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
 import java.time.Instant;
@@ -20,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * An open sealed file. The first read begins a cached replica. Without room for one, or after its
  * eviction, reads go to the replicas of other hosts or to the file's source.
  */
-final class SealedRegion implements Region {
+final class SealedRegion extends ReadOnlyRegion {
   private final SealedFiles files;
   private final CachedReplicas cached;
   private final Attributes file;
@@ -30,10 +26,11 @@ final class SealedRegion implements Region {
   private volatile boolean begun;
 
   SealedRegion(SealedFiles files, CachedReplicas cached, Attributes file) {
+    super(file);
     this.files = files;
     this.cached = cached;
     this.file = file;
-    this.upstream = new Upstream(files, file, 0);
+    this.upstream = new Upstream(files, file, 0, 0);
     CachedReplica replica = cached.find(file.inode());
     if (replica != null) {
       cached.used(replica);
@@ -46,12 +43,20 @@ final class SealedRegion implements Region {
 
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    OffsetChecks.checkOffset(offset);
-    int count = (int) Math.max(0, Math.min(Math.min(length, staging.capacity()), size() - offset));
+    int count = readable(offset, length, staging);
     if (count > 0 && !readCached(offset, count, staging)) {
       upstream.read(offset, count, staging);
     }
     sink.accept(staging.address(), count);
+  }
+
+  @Override
+  public void prepare() {
+    CachedReplica replica = cached.find(file.inode());
+    if (replica == null || !replica.has(0)) {
+      files.withBuffer(buffer -> read(0, 1, buffer, (address, length) -> {}));
+    }
+    files.origins().opened(file.inode());
   }
 
   private long size() {
@@ -88,11 +93,6 @@ final class SealedRegion implements Region {
   }
 
   @Override
-  public RegionStat stat() {
-    return new RegionStat(size(), file.allocatedBytes(), file.mtime(), file.ctime());
-  }
-
-  @Override
   public long seek(long offset, boolean hole) {
     if (offset >= size()) {
       throw new FsException(Errno.ENXIO, "nothing to be found from " + offset);
@@ -106,38 +106,6 @@ final class SealedRegion implements Region {
   @Override
   public void setModified(Instant mtime) {
     upstream.source().setModified(mtime);
-  }
-
-  @Override
-  public void noEarlierThan(Instant time) {}
-
-  @Override
-  public void write(long offset, TransferBuffer source, int position, int length) {
-    throw sealed();
-  }
-
-  @Override
-  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
-    throw sealed();
-  }
-
-  @Override
-  public long append(TransferBuffer source, int position, int length) {
-    throw sealed();
-  }
-
-  @Override
-  public void truncate(long size) {
-    throw sealed();
-  }
-
-  @Override
-  public void allocate(FallocateMode mode, long offset, long length) {
-    throw sealed();
-  }
-
-  private FsException sealed() {
-    return new FsException(Errno.EPERM, "file " + file.inode() + " is sealed");
   }
 
   @Override

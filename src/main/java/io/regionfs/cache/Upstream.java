@@ -12,12 +12,14 @@ import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.WantRange;
+import io.regionfs.store.CachedReplica;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +39,8 @@ final class Upstream implements AutoCloseable {
   private final Peers peers;
   private final Attributes file;
   private final long number;
+  private final long ticket;
+  private final AtomicBoolean loading = new AtomicBoolean();
   private final ReentrantLock joining = new ReentrantLock();
 
   /** Null until the tracker was asked. */
@@ -46,8 +50,10 @@ final class Upstream implements AutoCloseable {
 
   /**
    * @param number as in {@link Peers#join}
+   * @param ticket of the prefetch that has asked for the file; 0: none has
    */
-  Upstream(SealedFiles files, Attributes file, long number) {
+  Upstream(SealedFiles files, Attributes file, long number, long ticket) {
+    this.ticket = ticket;
     this.files = files;
     this.peers = files.peers();
     this.file = file;
@@ -73,6 +79,24 @@ final class Upstream implements AutoCloseable {
       source().read(offset, length, buffer, ReadSink.into(buffer, length));
     }
     files.counts().sourceBytes().add(length);
+    if (file.hasOrigin() && !loading.getAndSet(true)) {
+      files.origins().loading(file.inode(), ticket);
+    }
+  }
+
+  /** Waits until a peer has the whole file. Returns false if none gets it. */
+  boolean awaitPeer() {
+    for (Peer peer : candidates()) {
+      try {
+        for (long offset = 0; offset < file.size(); offset += CachedReplica.PIECE_BYTES) {
+          peer.await(offset, 1);
+        }
+        return true;
+      } catch (FsException e) {
+        peers.failed(peer.host, e);
+      }
+    }
+    return false;
   }
 
   private boolean isAllOfSmall(long offset, int length) {
@@ -113,7 +137,7 @@ final class Upstream implements AutoCloseable {
     if (files.isOnlyPrimary(file)) {
       return List.of();
     }
-    List<CachedAt> holders = new ArrayList<>(peers.join(file, number));
+    List<CachedAt> holders = new ArrayList<>(peers.join(file, number, ticket));
     if (number == 0) {
       Collections.shuffle(holders); // it is no link of the chain, so all would take the same
     }

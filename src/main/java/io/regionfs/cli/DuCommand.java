@@ -135,9 +135,9 @@ final class DuCommand implements Callable<Integer> {
         yield name == null ? Long.toString(entry.user()) : name;
       }
       case HOST ->
-          entry.isFile()
+          entry.hasHome()
               ? hosts.getOrDefault(entry.home(), "host number " + entry.home())
-              : "(none: symlinks and other names)";
+              : entry.isFile() ? "(none: files of caches)" : "(none: symlinks and other names)";
       case DIRECTORY -> {
         int end = found.path().indexOf('/', prefix);
         String name = end < 0 ? "." : found.path().substring(prefix, end);

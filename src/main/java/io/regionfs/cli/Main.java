@@ -81,7 +81,11 @@ public final class Main implements Runnable {
               SaveCommand.class,
               LoadCommand.class),
           CommandGroup.of(
-              "Cache data sets", SealCommand.class, PrefetchCommand.class, EvictCommand.class),
+              "Cache data sets",
+              CacheCommand.class,
+              SealCommand.class,
+              PrefetchCommand.class,
+              EvictCommand.class),
           CommandGroup.of(
               "Move files between hosts",
               MoveCommand.class,

@@ -26,6 +26,12 @@ final class ProgressLine implements AutoCloseable {
     }
   }
 
+  /** Prints a line that stays, also where there is no terminal. */
+  void note(String text) {
+    err.println((shows ? CLEAR : "") + text);
+    err.flush();
+  }
+
   @Override
   public void close() {
     if (shows) {

@@ -16,6 +16,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.origin.OriginClient;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.verbs.Fabric;
@@ -72,10 +73,13 @@ public final class ClusterClient implements AutoCloseable {
               "regions",
               new RemoteRegions(metadata, fabric, transports.calls(), transports.remoteOptions()));
       session = lifetimes.add("membership", join(transports, metadata, lent, options));
+      ClusterRegions all = new ClusterRegions(regions, metadata);
+      all.loadBy(
+          lifetimes.add(
+              "origins", new OriginClient(metadata, transports.calls(), options.timeout(), true)));
       files =
           session.openFiles(
-              new ClusterRegions(regions, metadata),
-              new FsOptions(fabric.description(), false, Coherence.NONE, Lifetime.FILE, true));
+              all, new FsOptions(fabric.description(), false, Coherence.NONE, Lifetime.FILE, true));
       Membership.Load nothing = new Membership.Load(0, 0, 0, fabric.description());
       session.membership().start(() -> nothing, new Duties(files));
       session.limitLastCalls();

@@ -21,6 +21,7 @@ public final class RpcDispatcher implements RpcHandler {
   private volatile @Nullable RpcHandler home;
   private volatile @Nullable RpcHandler recalls;
   private volatile @Nullable RpcHandler activity;
+  private volatile @Nullable RpcHandler origins;
 
   /**
    * @param keepsMetadata whether this process runs a metadata service
@@ -47,12 +48,17 @@ public final class RpcDispatcher implements RpcHandler {
     activity = handler;
   }
 
+  public void connectOrigins(RpcHandler handler) {
+    origins = handler;
+  }
+
   @Override
   public void handle(Request request, RpcResponder responder) {
     switch (request.getCallCase()) {
       case PING -> responder.reply(Reply.getDefaultInstance());
       case HOME -> pass(home, request, responder);
       case ACTIVITY -> pass(activity, request, responder);
+      case ORIGIN -> pass(origins, request, responder);
       case RECALL -> recall(request, responder);
       case QUERY, OPERATION, MEMBERSHIP, ADMINISTRATION -> {
         if (keepsMetadata) {

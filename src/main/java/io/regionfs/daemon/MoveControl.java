@@ -108,6 +108,10 @@ final class MoveControl {
         // Or the target has moved the file, and started again since.
       }
       Attributes file = metadata.attributes(new InodeId(wanted.inode()));
+      if (file.hasOrigin()) {
+        throw new FsException(
+            Errno.EROFS, "a file of a cache has no home: use 'regionfs prefetch'");
+      }
       NodeId from = wanted.from() == 0 ? file.home() : new NodeId((int) wanted.from());
       if (file.type() != FileType.FILE || !mayHaveBytes(from, file.layout())) {
         return skipped(MoveMessages.Skipped.GONE);

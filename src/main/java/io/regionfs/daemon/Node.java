@@ -5,6 +5,7 @@ import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.cache.OriginFiles;
 import io.regionfs.cache.SealedFiles;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
@@ -44,6 +45,8 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.monitor.MetricsEndpoint;
 import io.regionfs.monitor.WebPage;
+import io.regionfs.origin.OriginClient;
+import io.regionfs.origin.OriginService;
 import io.regionfs.posix.Processes;
 import io.regionfs.proto.Origin;
 import io.regionfs.replication.FileHomes;
@@ -81,6 +84,7 @@ public final class Node implements ServingProcess {
   private static final Logger LOG = LoggerFactory.getLogger(Node.class);
 
   private static final Duration STATUS_PATIENCE = Duration.ofSeconds(2);
+  private static final Duration IMPORT_PATIENCE = Duration.ofSeconds(30);
 
   /**
    * After this time, the host that asked this home to copy from another home copies the bytes
@@ -149,7 +153,8 @@ public final class Node implements ServingProcess {
       Ports ports,
       LentMemory lent,
       RemoteRegions remote,
-      RegionFileSystem fileSystem) {
+      RegionFileSystem fileSystem,
+      CacheControl caches) {
     /** Takes up the files that an earlier process of the node had exported or open. */
     private void resume() {
       fileSystem.resumeExports();
@@ -185,7 +190,8 @@ public final class Node implements ServingProcess {
     Home home = openHome(session, impatient, ports, directory, state);
     lifetimes.add("membership", session);
     RegionFileSystem fileSystem = openFiles(session, home, directory);
-    core = new Core(session, ports, home.lent, home.remote, fileSystem);
+    CacheControl caches = openCaches(session, home, replicas, state);
+    core = new Core(session, ports, home.lent, home.remote, fileSystem, caches);
     if (!mounts) {
       core.resume();
       return;
@@ -204,6 +210,7 @@ public final class Node implements ServingProcess {
             home.remote.traffic(),
             fileSystem,
             mounted,
+            caches,
             entry);
     new NodeAdministration(options, parts, replicas, impatient)
         .open(dispatcher, registry, () -> trouble(transports.fabric()));
@@ -272,7 +279,9 @@ public final class Node implements ServingProcess {
       HomeHandler calls,
       RemoteRegions remote,
       Regions regions,
-      AllowanceService quotas) {}
+      AllowanceService quotas,
+      OriginClient origins,
+      OriginFiles originFiles) {}
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private Home openHome(
@@ -329,12 +338,22 @@ public final class Node implements ServingProcess {
             "regions of peers",
             new RemoteRegions(
                 metadata, fabric, transport, new RemoteOptions(COPY_TIMEOUT, COPY_TIMEOUT)));
+    OriginClient origins =
+        lifetimes.add(
+            "origins", new OriginClient(metadata, transport, options.flags().timeout(), false));
     SealedFiles sealed =
         lifetimes.add(
             "sealed files",
             new SealedFiles(
                 new SealedFiles.Host(
-                    joined.node(), metadata, lent, replicator, regions, peers, !readOnlyHost())));
+                    joined.node(),
+                    metadata,
+                    lent,
+                    replicator,
+                    regions,
+                    peers,
+                    origins,
+                    !readOnlyHost())));
     regions.cacheBy(sealed);
     HomeHandler home =
         lifetimes.add("home calls", new HomeHandler(lent, copied, replicator, leases));
@@ -342,7 +361,31 @@ public final class Node implements ServingProcess {
     dispatcher.connectHome(home);
     replicator.recover();
 
-    return new Home(lent, replicator, backups, home, remote, regions, quotas);
+    return new Home(
+        lent, replicator, backups, home, remote, regions, quotas, origins, sealed.origins());
+  }
+
+  /** Lets this host read origins for the cluster, unless it is a read-only host. */
+  private CacheControl openCaches(
+      Session session, Home home, List<InetSocketAddress> replicas, NodeState state) {
+    MetadataClient changes = session.transports().metadata("cache", replicas, IMPORT_PATIENCE);
+    OriginService service = null;
+    if (!readOnlyHost()) {
+      OriginFiles files = home.originFiles;
+      service =
+          lifetimes.add(
+              "calls about origins",
+              new OriginService(
+                  session.node(),
+                  session.metadata(),
+                  changes,
+                  state.key(),
+                  files::counts,
+                  files::read));
+      home.origins.connect(session.node(), service);
+      dispatcher.connectOrigins(service);
+    }
+    return new CacheControl(changes, home.origins, service, options.mountPoint().toString());
   }
 
   /** Opens the filesystem, and begins to renew the lease. */

@@ -14,6 +14,7 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.Credentials;
 import io.regionfs.monitor.ActivityReport;
 import io.regionfs.monitor.KnownPeers;
 import io.regionfs.monitor.MetadataReport;
@@ -33,6 +34,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -106,11 +108,18 @@ record NodeAdministration(
       if (mount != null) {
         lifetimes.add(
             "control for users",
-            ControlServer.forAllUsers(PublicSockets.prepare(mount), view::handlers));
+            ControlServer.forAllUsers(
+                PublicSockets.prepare(mount), user -> handlersOf(user, view)));
       }
     } catch (IOException e) {
       LOG.info("Other users cannot run commands on this mount: {}", Directories.explain(e));
     }
+  }
+
+  private List<ControlServer.Handler<?, ?>> handlersOf(Credentials user, UserView view) {
+    UserCaches caches =
+        new UserCaches(parts.caches(), user, new UserPaths(view.tree().metadata(), user));
+    return Stream.concat(view.handlers(user).stream(), caches.handlers().stream()).toList();
   }
 
   private UserView view(ActivityReport activity) {
@@ -151,6 +160,10 @@ record NodeAdministration(
         on(ControlCommand.QUOTA_SET, quotas::set),
         on(ControlCommand.QUOTA_LIST, unused -> quotas.list()),
         on(ControlCommand.QUOTA_CHECK, quotas::check),
+        on(ControlCommand.CACHE_ADD, parts.caches()::add),
+        on(ControlCommand.CACHE_REFRESH, parts.caches()::refresh),
+        on(ControlCommand.CACHE_LIST, unused -> parts.caches().list()),
+        on(ControlCommand.CACHE_REMOVE, parts.caches()::remove),
         on(ControlCommand.TREE, tree::list),
         on(ControlCommand.MISSING, tree::missing),
         on(ControlCommand.HOSTS, unused -> tree.hosts()),

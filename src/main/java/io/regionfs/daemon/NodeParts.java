@@ -21,4 +21,5 @@ record NodeParts(
     RemoteTraffic traffic,
     RegionFileSystem fileSystem,
     FuseMount mount,
+    CacheControl caches,
     RunningMounts.Entry entry) {}

@@ -43,6 +43,9 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
   FileMessages.Description report(FileMessages.Describe request) {
     InodeId inode = new InodeId(request.inode());
     Attributes attributes = metadata.attributes(inode);
+    if (attributes.hasOrigin()) {
+      throw new CommandException("a file of a cache has no home: see 'regionfs cache list'");
+    }
     ClusterNode home = metadata.node(attributes.home());
     boolean local = home.id().equals(self);
     Export export = metadata.export(inode);
@@ -157,7 +160,8 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
     long next = 0;
     int missing = 0;
     int different = 0;
-    for (ReplicaSet part : metadata.attributes(new InodeId(inode)).layout().parts()) {
+    Attributes file = metadata.attributes(new InodeId(inode));
+    for (ReplicaSet part : file.hasOrigin() ? List.<ReplicaSet>of() : file.layout().parts()) {
       ClusterNode primary = metadata.node(part.primary());
       Reply reply =
           call(primary, HomeCall.newBuilder().setInode(inode).setCheckCopies(request.on()));

@@ -90,7 +90,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
         Integer.toUnsignedLong(attributes.getUid()),
         attributes.getHome(),
         attributes.getSize(),
-        attributes.getAllocatedBytes(),
+        attributes.getHome() == 0 ? 0 : attributes.getAllocatedBytes(),
         attributes.getLinks(),
         layout.wanted(),
         layout.hasSeveralParts() ? hosts(layout.primaries()) : List.of(),

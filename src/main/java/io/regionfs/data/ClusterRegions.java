@@ -43,6 +43,7 @@ public final class ClusterRegions implements Regions {
   private final Regions remote;
   private final Metadata metadata;
   private volatile @Nullable SealedCache cache;
+  private volatile @Nullable Origins origins;
 
   /** The caller closes the arguments. */
   public ClusterRegions(NodeId self, Regions local, Regions remote, Metadata metadata) {
@@ -63,9 +64,18 @@ public final class ClusterRegions implements Regions {
     cache = now;
   }
 
+  /** For a program without a {@link SealedCache}: the files of caches are read by this. */
+  public void loadBy(Origins now) {
+    origins = now;
+  }
+
   @Override
   @MustBeClosed
   public Region openSealed(Attributes file) {
+    Origins loader = origins;
+    if (loader != null && file.hasOrigin()) {
+      return new OriginRegion(file, loader);
+    }
     SealedCache now = cache;
     return now == null ? open(file.inode(), file.layout(), false) : now.open(file);
   }

@@ -18,6 +18,12 @@ public interface Region extends AutoCloseable {
   /** Largest size in bytes, exclusive. */
   long MAX_SIZE = 1L << 47;
 
+  /**
+   * Called for each open of a file of a cache. Gets its first bytes, and so fails as {@link
+   * Origins} says while the program can still be given another version.
+   */
+  default void prepare() {}
+
   /** Reads up to {@code length} bytes, fewer only at the end of the file; holes are zeros. */
   void read(long offset, int length, TransferBuffer staging, ReadSink sink);
 

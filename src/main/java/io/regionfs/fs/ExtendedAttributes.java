@@ -2,6 +2,7 @@ package io.regionfs.fs;
 
 import io.regionfs.data.Regions;
 import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
@@ -37,6 +38,7 @@ final class ExtendedAttributes {
   private static final String REFRESH = "regionfs.refresh";
   private static final String LIFETIME = "regionfs.lifetime";
   private static final String EXPORTER = "regionfs.exporter";
+  private static final byte[] CACHE = Metadata.CACHE.getBytes(StandardCharsets.UTF_8);
   private static final String SELINUX = "security.selinux";
 
   private final Metadata metadata;
@@ -82,6 +84,7 @@ final class ExtendedAttributes {
       case STRIPE -> stripes.get(inode);
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED -> eviction.get(inode, plain(text));
       case Metadata.SEALED -> seals.get(inode);
+      case Metadata.CACHE -> Messages.originOf(metadata.xattr(inode, CACHE));
       case LIFETIME -> exports.lifetime(inode);
       case EXPORTER -> exports.exporter(inode);
       case REFRESH -> {
@@ -152,7 +155,7 @@ final class ExtendedAttributes {
    */
   private String fabric(InodeId inode) {
     Attributes attributes = metadata.attributes(inode);
-    if (attributes.type() != FileType.FILE) {
+    if (attributes.type() != FileType.FILE || attributes.hasOrigin()) {
       return options.fabric();
     }
     if (attributes.home().equals(self)) {

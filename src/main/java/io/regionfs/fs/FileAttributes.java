@@ -135,7 +135,7 @@ final class FileAttributes {
    */
   private AttributeChange withoutSize(AttributeChange change, @Nullable Attributes now) {
     TimeChange mtime = change.mtime();
-    if (mtime != null && now != null && now.type() == FileType.FILE) {
+    if (mtime != null && now != null && now.type() == FileType.FILE && !now.hasOrigin()) {
       Instant time = mtime.time() != null ? mtime.time() : Instant.now();
       setModifiedAtHome(now, time);
       mtime = new TimeChange(time, mtime.isNow());

@@ -34,6 +34,9 @@ final class HomeAttribute {
 
   byte[] get(InodeId inode) {
     Attributes attributes = metadata.attributes(inode);
+    if (attributes.hasOrigin()) {
+      throw new FsException(Errno.ENODATA, "a file of a cache has no home");
+    }
     return switch (attributes.type()) {
       case FILE -> metadata.node(attributes.home()).name().getBytes(StandardCharsets.UTF_8);
       case DIRECTORY -> metadata.xattr(inode, NAME);
@@ -85,6 +88,9 @@ final class HomeAttribute {
   }
 
   private void move(Attributes file, NodeId to) {
+    if (file.hasOrigin()) {
+      throw AttributeRefusal.of(Metadata.HOME, Errno.EROFS, "a file of a cache has no home");
+    }
     if (file.layout().hasSeveralParts()) {
       throw AttributeRefusal.of(
           Metadata.HOME, Errno.EPERM, "the parts of the file have several homes");

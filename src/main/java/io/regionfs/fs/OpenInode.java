@@ -382,6 +382,11 @@ final class OpenInode {
     return joinedWriters && isSealPending();
   }
 
+  /** As {@link Attributes#hasOrigin}. Needs no lock. */
+  boolean hasOrigin() {
+    return region.hasOrigin();
+  }
+
   /** Whether the file is passed through to the kernel. Needs no lock. */
   boolean isPassed() {
     return region.isPassed();

@@ -55,7 +55,7 @@ final class OpenRegion {
   private Layout layout = Layout.NONE;
 
   /** The attributes of a sealed file; null for others. */
-  private @Nullable Attributes sealed;
+  private volatile @Nullable Attributes sealed;
 
   /** As far as this node knows, nobody has ever written the file, so there may be no region. */
   private boolean untouched;
@@ -127,6 +127,11 @@ final class OpenRegion {
   /** The process that exported the file has ended, and the file with it. */
   void end() {
     ended = true;
+  }
+
+  boolean hasOrigin() {
+    Attributes known = sealed;
+    return known != null && known.hasOrigin();
   }
 
   boolean isSealPending() {
@@ -296,7 +301,8 @@ final class OpenRegion {
   /** Attaches a region that must exist. EIO if it is lost or not made yet. */
   @SuppressWarnings("MustBeClosed") // closed here or by close()
   private void attachExisting() {
-    Region existing = sealed != null ? regions.openSealed(sealed) : regions.open(id, layout, false);
+    Attributes known = sealed;
+    Region existing = known != null ? regions.openSealed(known) : regions.open(id, layout, false);
     try {
       if (justBegun) {
         existing.stat();

@@ -263,6 +263,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       seals.awaitLastClose(inode);
       hold = inodes.open(inode, true);
     }
+    if (hold.inode().hasOrigin()) {
+      new OriginOpens(metadata).prepare(hold);
+    }
     return file(hold, flags, keepsPages, caller);
   }
 
@@ -463,6 +466,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public boolean isCacheable(Attributes file) {
     NodeId home = file.home();
+    if (file.hasOrigin()) {
+      return true;
+    }
     if (home.equals(self)) {
       return file.layout().hasSeveralParts();
     }

@@ -124,6 +124,7 @@ final class SmallFiles implements AutoCloseable {
             && file.type() == FileType.FILE
             && !file.atHome()
             && !(file.isSealed() && regions.cachesSealed())
+            && !file.hasOrigin()
             && file.size() > 0
             && file.size() <= MOST_FILE_BYTES
             && !file.home().equals(self)

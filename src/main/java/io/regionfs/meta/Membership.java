@@ -189,6 +189,7 @@ public final class Membership implements AutoCloseable {
             .setFollowsFiles(true)
             .setKnowsCopies(true)
             .setKnowsLayouts(true)
+            .setKnowsCaches(true)
             .setStaysForCopies(true)
             .setOpensUnderLeases(true)
             .setKnowsEviction(true)

@@ -1,6 +1,7 @@
 package io.regionfs.meta;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Credentials;
@@ -17,6 +18,7 @@ import io.regionfs.model.ReplicaSet;
 import io.regionfs.model.Seal;
 import io.regionfs.model.SocketName;
 import io.regionfs.model.UserNamespace;
+import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.Caller;
 import io.regionfs.proto.IdRange;
 import io.regionfs.proto.LayoutRecord;
@@ -53,6 +55,15 @@ public final class Messages {
         .setSeconds(Math.floorDiv(nanos, SECOND))
         .setNanos((int) Math.floorMod(nanos, SECOND))
         .build();
+  }
+
+  /** The path of the origin in a value of {@link Metadata#CACHE}. */
+  public static byte[] originOf(byte[] cache) {
+    try {
+      return CacheRecord.parseFrom(cache).getOriginBytes().toByteArray();
+    } catch (InvalidProtocolBufferException e) {
+      throw new FsException(Errno.EIO, "the record of a cache is damaged", e);
+    }
   }
 
   public static Instant instant(Time time) {

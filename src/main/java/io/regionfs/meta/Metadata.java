@@ -75,6 +75,12 @@ public interface Metadata extends AutoCloseable {
   /** A file with this extended attribute is never evicted, nor is one below a directory with it. */
   String PINNED = "regionfs.pinned";
 
+  /** The hidden attribute of a cache's top directory: a {@code CacheRecord}. */
+  String CACHE = "regionfs.cache";
+
+  /** The hidden attribute of every inode of a cache: an {@code OriginRecord}. */
+  String ORIGIN = "regionfs.origin";
+
   /** ENOENT, ENOTDIR. */
   Attributes lookup(InodeId parent, Name name);
 

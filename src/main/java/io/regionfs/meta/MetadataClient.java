@@ -12,7 +12,9 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.Delegated;
+import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.EvictingDirectory;
 import io.regionfs.proto.FileCountsQuery;
@@ -21,6 +23,7 @@ import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FilesAtQuery;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.ListQuery;
+import io.regionfs.proto.ListedCache;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
@@ -543,6 +546,21 @@ public final class MetadataClient implements Metadata {
             .setAttributes(true)
             .build();
     return ask(Query.newBuilder().setList(list)).getPage();
+  }
+
+  /** Changes the tree of a cache. Returns the subdirectories among the entries. */
+  public List<DirectoryEntry> changeCache(ChangeCache.Builder change) {
+    return commands.send(Operation.newBuilder().setChangeCache(change)).getPage().getEntriesList();
+  }
+
+  /** All caches. */
+  public List<ListedCache> caches() {
+    List<ListedCache> all = new ArrayList<>();
+    long after = 0;
+    while (all.addAll(ask(Query.newBuilder().setCachesAfter(after)).getCaches().getCachesList())) {
+      after = all.get(all.size() - 1).getDirectory();
+    }
+    return all;
   }
 
   /** Sets limits for a directory or a user. ENOENT, ENOTDIR; EINVAL for root. */

@@ -60,6 +60,9 @@ final class Admission {
       case CLOSE, CLOSE_FILES ->
           !DeferredOpens.covers(operation)
               || DeferredOpens.closes(operation).stream().anyMatch(this::mayFree);
+      case CHANGE_CACHE ->
+          operation.getChangeCache().getEntriesList().stream()
+              .allMatch(entry -> entry.getTypeValue() == 0); // removals
       case OPEN_SESSION, END_SESSIONS, ADD_NODE, EXPIRE_NODE, FORGET_NODE -> true;
       case CHANGE_LAYOUT, TAKE_HOME, SET_COPIES -> true;
       default -> false;

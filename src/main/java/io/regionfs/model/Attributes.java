@@ -78,6 +78,11 @@ public record Attributes(
     return seal == Seal.SEALED;
   }
 
+  /** Whether it is a file of a cache: it is sealed, and has an origin instead of a home. */
+  public boolean hasOrigin() {
+    return isSealed() && home().equals(NodeId.NONE);
+  }
+
   /** Whether the node is the primary of a part of the file. */
   public boolean isAt(NodeId node) {
     return layout.roleOf(node) == ReplicaSet.Role.PRIMARY;

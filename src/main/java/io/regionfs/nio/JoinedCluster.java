@@ -7,6 +7,8 @@ import io.regionfs.data.OpenMemory;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
@@ -50,6 +52,10 @@ record JoinedCluster(ClusterAddress address, ClusterClient client, boolean isRea
   @MustBeClosed
   @SuppressWarnings("MustBeClosedChecker") // closed with the result
   public OpenMemory memory(Attributes file, OpenMode mode, Runnable close) {
+    if (file.hasOrigin()) {
+      throw new FsException(
+          Errno.EOPNOTSUPP, "a file of a cache has no fixed memory: read it through a channel");
+    }
     if (file.size() == 0) {
       for (NodeId host : file.layout().primaries()) {
         client.regions().open(file.inode(), host, true).close();

@@ -48,10 +48,7 @@ public record Capabilities(long bits) {
 
   private static Capabilities ofProcess(Path process) {
     try (Stream<String> status = Files.lines(process.resolve("status"))) {
-      Path namespace = process.resolve("ns/user");
-      // A kernel without user namespaces has no such link.
-      if (Files.isSymbolicLink(namespace)
-          && !Files.readSymbolicLink(namespace).toString().equals(FIRST_NAMESPACE)) {
+      if (isInUserNamespace(process)) {
         return NONE;
       }
       return status
@@ -64,6 +61,18 @@ public record Capabilities(long bits) {
       LOG.debug("No capabilities are known: they are taken for none", e);
       return NONE;
     }
+  }
+
+  /**
+   * Whether the ids of a process may be others than those of the machine.
+   *
+   * @param process its directory in /proc
+   */
+  public static boolean isInUserNamespace(Path process) throws IOException {
+    Path namespace = process.resolve("ns/user");
+    // A kernel without user namespaces has no such link.
+    return Files.isSymbolicLink(namespace)
+        && !Files.readSymbolicLink(namespace).toString().equals(FIRST_NAMESPACE);
   }
 
   /**

@@ -35,6 +35,7 @@ public final class FilesAt {
   private static final int AT_SYMLINK_NOFOLLOW = 0x100;
   private static final int AT_REMOVEDIR = 0x200;
   private static final int STATX_BASIC_STATS = 0x7ff;
+  private static final int AT_STATX_FORCE_SYNC = 0x2000;
   private static final int LISTED_BYTES = 64 << 10;
   private static final int USUAL_XATTR_BYTES = 2 << 10;
   private static final int MOST_XATTR_BYTES = 64 << 10;
@@ -147,9 +148,20 @@ public final class FilesAt {
    * @param path empty: the descriptor itself
    */
   public static FileStat stat(int directory, String path) throws SystemCallException {
+    return stat(directory, path, false);
+  }
+
+  /**
+   * @param fresh whether a network filesystem has to ask its server
+   */
+  public static FileStat stat(int directory, String path, boolean fresh)
+      throws SystemCallException {
     long answer = Memory.allocate(FileStat.BYTES);
     try {
-      int flags = AT_SYMLINK_NOFOLLOW | (path.isEmpty() ? LibC.AT_EMPTY_PATH : 0);
+      int flags =
+          AT_SYMLINK_NOFOLLOW
+              | (path.isEmpty() ? LibC.AT_EMPTY_PATH : 0)
+              | (fresh ? AT_STATX_FORCE_SYNC : 0);
       checked(CALLS.statx(directory, bytes(path), flags, STATX_BASIC_STATS, answer));
       return FileStat.at(answer);
     } finally {

@@ -160,6 +160,9 @@ public interface LibC {
   /** As {@link #getgrnam}. */
   long getgrgid(int gid);
 
+  /** Returns −1 if there are more groups than {@code count[0]}, and sets that to their number. */
+  int getgrouplist(String user, int gid, int[] groups, int[] count);
+
   int kill(int pid, int signal);
 
   long signal(int signal, long handler);

@@ -29,9 +29,10 @@ public record MountTable(List<Mount> mounts) {
    *
    * @param device major:minor, unique among the mounted filesystems
    * @param type "ext4", "fuse.regionfs"
+   * @param source "/dev/sda1", "server:/export"
    * @param options of the filesystem, separated by commas
    */
-  public record Mount(String device, Path mountPoint, String type, String options) {
+  public record Mount(String device, Path mountPoint, String type, String source, String options) {
     public boolean isRegionFs() {
       return type.equals(REGIONFS);
     }
@@ -50,6 +51,7 @@ public record MountTable(List<Mount> mounts) {
               fields[DEVICE_FIELD],
               Path.of(unescape(fields[MOUNT_POINT_FIELD])),
               filesystem[0],
+              filesystem.length > 1 ? filesystem[1] : "",
               filesystem.length > 2 ? filesystem[2] : ""));
     }
   }

@@ -1,7 +1,12 @@
 package io.regionfs.posix;
 
+import io.regionfs.model.Credentials;
+import io.regionfs.model.UserNamespace;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +33,23 @@ public final class Users {
   public static synchronized @Nullable String nameOf(int uid) {
     long entry = LibC.INSTANCE.getpwuid(uid);
     return entry == 0 ? null : text(Memory.getLong(entry));
+  }
+
+  /** A user with the groups of a login; null if there is no user with this number. */
+  public static synchronized @Nullable Credentials credentialsOf(int uid) {
+    long entry = LibC.INSTANCE.getpwuid(uid);
+    if (entry == 0) {
+      return null;
+    }
+    String name = text(Memory.getLong(entry));
+    int gid = Memory.getInt(entry + NUMBER + Integer.BYTES);
+    int[] count = {1};
+    int[] groups;
+    do {
+      groups = new int[count[0]];
+    } while (LibC.INSTANCE.getgrouplist(name, gid, groups, count) < 0);
+    Set<Integer> all = Arrays.stream(groups, 0, count[0]).boxed().collect(Collectors.toSet());
+    return new Credentials(uid, gid, all, 0, UserNamespace.FIRST, true);
   }
 
   /** The number of a group; null if there is no group of this name. */

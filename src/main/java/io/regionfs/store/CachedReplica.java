@@ -38,7 +38,20 @@ public final class CachedReplica {
   /** Of the latest prefetch that has asked for it; 0: none has. */
   private volatile long ticket;
 
-  CachedReplica(CachedReplicas owner, Attributes file, LentRegion region) {
+  private final @Nullable InodeId cache;
+  private volatile boolean duplicate;
+
+  /**
+   * Describes the replica of a file that has an origin.
+   *
+   * @param top the top directory of the file's cache
+   */
+  public record OfCache(InodeId top, boolean duplicate) {}
+
+  CachedReplica(
+      CachedReplicas owner, Attributes file, @Nullable OfCache cached, LentRegion region) {
+    this.cache = cached == null ? null : cached.top;
+    this.duplicate = cached != null && cached.duplicate;
     this.owner = owner;
     this.file = file;
     this.region = region;
@@ -180,7 +193,28 @@ public final class CachedReplica {
     return !evicted && (lastCopy || isUsedByKernel());
   }
 
-  long ticket() {
+  /** The top directory of the file's cache; null if the file has a home. */
+  public @Nullable InodeId cache() {
+    return cache;
+  }
+
+  /** Whether the file has an origin, and another host keeps it for the cluster. */
+  boolean isDuplicate() {
+    return duplicate;
+  }
+
+  void setNoDuplicate() {
+    duplicate = false;
+  }
+
+  /** For a failed fetch, so that an origin that is gone does not displace what is cached. */
+  public void evictIfEmpty() {
+    if (presentCount == 0) {
+      boolean unused = owner.evict(this);
+    }
+  }
+
+  public long ticket() {
     return ticket;
   }
 

@@ -24,6 +24,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -59,7 +60,7 @@ public final class CachedReplicas implements AutoCloseable {
   private final @Nullable FileStore lentTmpfs;
 
   @GuardedBy("this")
-  private final EvictionOrder order = new EvictionOrder();
+  private final EvictionOrder order = new EvictionOrder(this::roomBytes);
 
   /** Files whose evicted replica still has the name that a new one would get. */
   @GuardedBy("this")
@@ -134,18 +135,28 @@ public final class CachedReplicas implements AutoCloseable {
     order.used(replica);
   }
 
+  /** The replica gets its bytes from the origin, so no other host has them. */
+  public synchronized void loadsFromOrigin(CachedReplica replica) {
+    if (replica.isDuplicate()) {
+      replica.setNoDuplicate();
+      order.reclassified(replica);
+    }
+  }
+
   /**
    * Returns the file's replica, and makes an empty one if there is none. Other replicas are evicted
    * for it only if that makes enough room.
    *
    * @param file sealed, and not empty
    * @param ticket as in {@link CachedReplica#askedForBy}; 0: a program reads the file
+   * @param cached null unless the file has an origin
    * @return null if there is no room
    */
-  public @Nullable CachedReplica findOrCreate(Attributes file, long ticket) {
+  public @Nullable CachedReplica findOrCreate(
+      Attributes file, long ticket, CachedReplica.@Nullable OfCache cached) {
     List<CachedReplica> evicted = new ArrayList<>();
     try {
-      return findOrCreate(file, ticket, evicted);
+      return findOrCreate(file, ticket, cached, evicted);
     } catch (IOException | FsException e) {
       LOG.warn("File {} gets no cached replica: {}", file.inode(), e.getMessage());
       return null;
@@ -155,13 +166,22 @@ public final class CachedReplicas implements AutoCloseable {
   }
 
   private synchronized @Nullable CachedReplica findOrCreate(
-      Attributes file, long ticket, List<CachedReplica> evicted) throws IOException {
+      Attributes file,
+      long ticket,
+      CachedReplica.@Nullable OfCache cached,
+      List<CachedReplica> evicted)
+      throws IOException {
     CachedReplica replica = find(file.inode());
     if (replica == null && mayCreate(file)) {
       long needed = excessBytes() + Pages.up(file.size());
-      List<CachedReplica> victims = victims(needed, ticket);
+      Predicate<CachedReplica> ofPrefetch = one -> ticket != 0 && one.ticket() == ticket;
+      List<CachedReplica> victims = victims(needed, ofPrefetch);
+      if (bytesOf(victims) < needed && cached != null && !cached.duplicate()) {
+        victims = victims(needed, ofPrefetch.and(one -> !one.isDuplicate()));
+      }
       if (bytesOf(victims) >= needed && evict(victims, evicted) >= needed) {
-        replica = new CachedReplica(this, file, memory().newRegion(file.inode(), clock));
+        replica = new CachedReplica(this, file, cached, memory().newRegion(file.inode(), clock));
+        replica.askedForBy(ticket);
         bytes.addAndGet(replica.bytes());
         order.added(replica);
         replicas.put(file.inode(), replica);
@@ -178,7 +198,7 @@ public final class CachedReplicas implements AutoCloseable {
   private boolean mayCreate(Attributes file) {
     return !closed
         && !leaving.contains(file.inode())
-        && file.size() <= host.budget().limitBytes() - host.budget().usedBytes()
+        && file.size() <= roomBytes()
         && !HeapLimit.ofProcess().isFull();
   }
 
@@ -194,6 +214,11 @@ public final class CachedReplicas implements AutoCloseable {
     return made;
   }
 
+  /** The memory that regions leave to replicas. */
+  private long roomBytes() {
+    return host.budget().limitBytes() - host.budget().usedBytes();
+  }
+
   /** By how much regions and replicas together exceed the budget; negative: what is free. */
   private long excessBytes() {
     Budget budget = host.budget();
@@ -202,14 +227,14 @@ public final class CachedReplicas implements AutoCloseable {
 
   /** The first replicas to go, which have so many bytes unless there are no more. */
   @GuardedBy("this")
-  private List<CachedReplica> victims(long needed, long sparedTicket) {
+  private List<CachedReplica> victims(long needed, Predicate<CachedReplica> spared) {
     List<CachedReplica> victims = new ArrayList<>();
     long found = 0;
     for (CachedReplica replica : order.victims()) {
       if (found >= needed) {
         break;
       }
-      if (!replica.isHeld() && (sparedTicket == 0 || replica.ticket() != sparedTicket)) {
+      if (!replica.isHeld() && !spared.test(replica)) {
         victims.add(replica);
         found += replica.bytes();
       }
@@ -286,7 +311,7 @@ public final class CachedReplicas implements AutoCloseable {
       synchronized (this) {
         List<CachedReplica> victims;
         do {
-          victims = victims(excessBytes(), 0);
+          victims = victims(excessBytes(), one -> false);
         } while (evict(victims, evicted) > 0);
         // The uncounted bytes may be old, so they refuse nothing.
         return excessBytes() <= uncountedBytes;

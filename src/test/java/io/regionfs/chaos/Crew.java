@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
 
 /** The programs of a round: for each job one on each host, and one on each library host. */
 final class Crew {
@@ -58,19 +59,28 @@ final class Crew {
   }
 
   private List<String> command(Job job, int host, int writers) {
-    return List.of(
-        // On real hosts, a node need not wait for a processor until all programs have had it.
-        "nice",
-        "-n5",
-        "python3",
-        "-IS", // without the packages of the machine it starts several times as fast
-        commands.script(job.work().script()).toString(),
-        job.work().word(),
-        cluster.mount(host).resolve(round).resolve(job.place().word()).toString(),
-        Integer.toString(host),
-        Integer.toString(writers),
-        Long.toString(seed),
-        Double.toString(pauseSeconds));
+    List<String> words =
+        List.of(
+            // On real hosts, a node need not wait for a processor until all programs have had it.
+            "nice",
+            "-n5",
+            "python3",
+            "-IS", // without the packages of the machine it starts several times as fast
+            commands.script(job.work().script()).toString(),
+            job.work().word(),
+            cluster.mount(host).resolve(round).resolve(job.place().word()).toString(),
+            Integer.toString(host),
+            Integer.toString(writers),
+            Long.toString(seed),
+            Double.toString(pauseSeconds));
+    return job.work() == Work.ORIGIN
+        ? Stream.concat(words.stream(), Stream.of(origin().toString())).toList()
+        : words;
+  }
+
+  /** The directory outside of the cluster that {@link Work#ORIGIN} has a cache of. */
+  Path origin() {
+    return commands.file(round + ".origin");
   }
 
   private Path ledger(Job job, int host) {

@@ -28,7 +28,8 @@ enum Place {
   List<Work> works() {
     return switch (this) {
       case COPIED ->
-          List.copyOf(EnumSet.complementOf(EnumSet.of(Work.ATOMIC, Work.FILL, Work.EVICT)));
+          List.copyOf(
+              EnumSet.complementOf(EnumSet.of(Work.ATOMIC, Work.ORIGIN, Work.FILL, Work.EVICT)));
       case PLAIN -> List.copyOf(EnumSet.range(Work.APPEND, Work.CACHED));
       case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL, Work.EVICT);
       case STRIPED, BOTH -> List.of(Work.APPEND, Work.BLOCKS);

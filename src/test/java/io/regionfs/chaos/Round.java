@@ -19,6 +19,8 @@ import java.util.concurrent.TimeoutException;
 final class Round {
   private static final Duration READ = Duration.ofSeconds(10);
 
+  private static final Job CACHE = new Job(Place.PLAIN, Work.ORIGIN);
+
   /** Calls on a lost file wait for its home's lease before they fail. */
   private static final Duration LOST = Duration.ofSeconds(30);
 
@@ -94,6 +96,7 @@ final class Round {
   /** Ends the programs and checks what they have left. */
   void end() throws IOException, InterruptedException {
     endPrograms(jobs, Crew.ANSWER);
+    report.unlessDone(commands.regionfs(2, "cache", "refresh", CACHE.in(top(2))));
     for (Job job : jobs) {
       List<Call> calls = calls(job);
       if (job.work() == Work.NAMES || job.work() == Work.REGISTERS) {
@@ -122,7 +125,9 @@ final class Round {
   }
 
   void remove() throws IOException, InterruptedException {
+    report.unlessDone(commands.regionfs(1, "cache", "remove", CACHE.in(top(1))));
     remove(top(1));
+    remove(crew.origin());
   }
 
   private void remove(Path path) throws IOException, InterruptedException {
@@ -155,6 +160,10 @@ final class Round {
       return;
     }
     Files.createDirectory(file);
+    if (job.equals(CACHE)) {
+      OriginCheck.fill(crew.origin(), cluster.hosts());
+      report.unlessDone(commands.regionfs(1, "cache", "add", crew.origin(), job.in(top(1))));
+    }
     if (job.work() == Work.FILL) {
       limit(job.in(top(1)), QuotaCheck.MOST_PAGES * QuotaCheck.PAGE_BYTES, QuotaCheck.MOST_FILES);
     }

@@ -14,6 +14,7 @@ enum Work {
   MAPPED("counts in a mapping under a lock"),
   UNHELD("words stored in a mapping without a descriptor, and read"),
   ATOMIC("atomic additions to a region"),
+  ORIGIN("reads of a cache whose origin changes"),
   CACHED("reads and changes of files that hosts cache"),
   FILL("files made and removed at the limit of a quota"),
   EVICT("files made, read and moved out in a full directory that evicts"),
@@ -42,6 +43,7 @@ enum Work {
       case REGISTERS -> new RegisterCheck();
       case COUNTER, MAPPED, ATOMIC -> new CounterCheck();
       case CACHED -> new CachedCheck();
+      case ORIGIN -> new OriginCheck();
       case FILL -> new QuotaCheck();
       case EVICT -> new EvictionCheck();
       case SMALL -> new SmallFileCheck();
@@ -55,12 +57,13 @@ enum Work {
         || this == CACHED
         || this == FILL
         || this == EVICT
+        || this == ORIGIN
         || this == SMALL;
   }
 
   /** The program that does it through a mount. */
   String script() {
-    return this == CACHED ? "chaos.d/cached.py" : "chaos.d/worker.py";
+    return "chaos.d/" + (this == CACHED || this == ORIGIN ? word() : "worker") + ".py";
   }
 
   /** Whether programs do it through mounts. */
@@ -83,6 +86,7 @@ enum Work {
           List.of("sh", "-c", "find \"$0\" -type f -printf '%P %s\\n' | sort", path.toString());
       // A file whose creation never returned may be unreadable.
       case SMALL -> List.of("sh", "-c", "cd \"$0\" && grep -rs '' | sort", path.toString());
+      case ORIGIN -> List.of("sh", "-c", "head -qn1 \"$0\"/*", path.toString());
       default -> List.of("cat", path.toString());
     };
   }

@@ -6,24 +6,17 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** The programs of docs/examples/library, as their README has them run. */
 class LibraryExamplesIT extends SharedCluster {
   private static final Path EXAMPLES = Shell.TOP.resolve("docs/examples/library");
   private static final String CLUSTER = "regionfs://" + ClusterFixture.METADATA;
 
-  @TempDir private Path here;
-
-  @SuppressWarnings("NullAway.Init") // set before the first test
   LibraryExamplesIT() {
     super(3, 1);
   }
@@ -61,52 +54,11 @@ class LibraryExamplesIT extends SharedCluster {
   }
 
   @Test
-  void allHostsReadTheCopiesOfASlowDirectory() throws Exception {
-    Path slow = Files.createDirectory(here.resolve("slow"));
-    for (String name : List.of("a", "b", "c")) {
-      Files.writeString(slow.resolve(name), name.repeat(400 << 10));
-    }
-    Files.createDirectory(cluster.mnt(1).resolve("copies"));
-
-    assertThat(cached(1, slow, "a", "b")).isEqualTo("a".repeat(400 << 10) + "b".repeat(400 << 10));
-    assertThat(copies()).containsExactly("a", "b");
-
-    // What other hosts print is the copy.
-    FileTime time = Files.getLastModifiedTime(slow.resolve("a"));
-    Path copy = cluster.mnt(3).resolve("copies/a");
-    Files.writeString(copy, "A".repeat(400 << 10));
-    Files.setLastModifiedTime(copy, time);
-    assertThat(cached(2, slow, "a")).isEqualTo("A".repeat(400 << 10));
-
-    Files.setLastModifiedTime(slow.resolve("a"), FileTime.from(Instant.now().plusSeconds(1)));
-    assertThat(cached(2, slow, "a")).as("the original has changed").startsWith("a");
-
-    assertThat(cached(2, slow, "c")).startsWith("c");
-    assertThat(copies()).as("a limit of 1 MiB").hasSize(2).contains("c");
-  }
-
-  @Test
   void aProgramMayEndWithoutClosingTheCluster() throws Exception {
-    Path slow = Files.createDirectory(here.resolve("slow"));
-    Files.writeString(slow.resolve("a"), "a".repeat(400 << 10));
-    Object[] program = program("DirectoryCache", slow, CLUSTER + "/cache", 1, "a");
+    Files.writeString(cluster.mnt(1).resolve("word"), "one\n");
+    Files.createDirectory(cluster.mnt(1).resolve("alone"));
+    Object[] program = program("WordCount", CLUSTER + "/word", CLUSTER + "/alone", 0, 1);
     assertThat(cluster.exec(1, program).succeeded().err()).isEmpty();
-  }
-
-  private String cached(int host, Path slow, Object... names)
-      throws IOException, InterruptedException {
-    Object[] arguments = new Object[names.length + 3];
-    arguments[0] = slow;
-    arguments[1] = cluster.mnt(host).resolve("copies");
-    arguments[2] = 1;
-    System.arraycopy(names, 0, arguments, 3, names.length);
-    return cluster.exec(host, program("DirectoryCache", arguments)).succeeded().out();
-  }
-
-  private List<String> copies() throws IOException {
-    try (Stream<Path> found = Files.list(cluster.mnt(1).resolve("copies"))) {
-      return found.map(copy -> copy.getFileName().toString()).sorted().toList();
-    }
   }
 
   /**

@@ -98,6 +98,7 @@ class UserCommandsIT {
           asUser(mounts, "quota", "set", mnt.resolve("homes/mine"), "--files", "none");
       assertThat(refused.exit()).isEqualTo(1);
       assertThat(refused.err()).contains("only root may");
+      aCacheIsReadWithTheUsersRights(mounts, mnt);
 
       ControlClient anybody =
           PublicSockets.nodeOf(MountTable.now().at(mnt).orElseThrow()).orElseThrow().control();
@@ -105,6 +106,31 @@ class UserCommandsIT {
       mounts.end(mnt);
       assertThat(anybody.socket()).doesNotExist();
     }
+  }
+
+  private static void aCacheIsReadWithTheUsersRights(MountFixture mounts, Path mnt)
+      throws Exception {
+    String tree =
+        "mkdir -m 755 origin && cd origin && echo old | tee team closed changed && chmod 640 team"
+            + " closed && chgrp 2000 team && chmod 644 changed";
+    mounts.shell.run("env", "-C", mounts.directory, "sh", "-c", tree).succeeded();
+    Path origin = mounts.directory.resolve("origin");
+    Path cache = mnt.resolve("homes/mine/cache");
+    Files.createDirectory(mnt.resolve("of-root"));
+    assertThat(asUser(mounts, "cache", "add", origin, mnt.resolve("of-root")).err())
+        .contains("has to be your own");
+    assertThat(asUser(mounts, "cache", "add", origin, cache).succeeded().out()).contains("3 files");
+
+    assertThat(cache.resolve("team")).hasContent("old");
+    assertThat(mounts.shell.run("cat", cache.resolve("closed")).err())
+        .contains("Permission denied");
+    assertThat(mounts.shell.run("touch", cache.resolve("team")).err()).contains("Read-only");
+    assertThat(Files.size(cache.resolve("changed"))).isEqualTo(4);
+    Files.writeString(origin.resolve("changed"), "newer");
+    assertThat(mounts.shell.run("cat", cache.resolve("changed")).succeeded().out())
+        .isEqualTo("newer");
+    asUser(mounts, "cache", "remove", cache).succeeded();
+    assertThat(cache).doesNotExist();
   }
 
   private static void busyFilesAreFiltered(MountFixture mounts, Path mnt) throws Exception {

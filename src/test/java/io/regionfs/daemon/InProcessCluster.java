@@ -245,6 +245,10 @@ final class InProcessCluster implements AutoCloseable {
       return core().lent().cached();
     }
 
+    CacheControl caches() {
+      return core().caches();
+    }
+
     LentStatus memory() {
       return core().lent().status();
     }

@@ -96,6 +96,7 @@ final class DirectoryTree {
         && known
         && named
         && !inodes.delegations().isDelegated(inode.id)
+        && !CacheCommands.isCached(inode)
         && PlacementXattrs.stripe(inode).isEmpty()
         && !(inode instanceof Directory directory && EvictionRule.of(inodes, directory).applies())
         && !inode.layout().hasSeveralParts()

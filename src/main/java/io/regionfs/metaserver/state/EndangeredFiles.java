@@ -20,6 +20,9 @@ public final class EndangeredFiles {
   public static boolean mayExist(Operation operation) {
     return switch (operation.getOperationCase()) {
       case REMOVE -> !operation.getRemove().getDirectory();
+      case CHANGE_CACHE ->
+          operation.getChangeCache().getEntriesList().stream()
+              .anyMatch(entry -> entry.getReplaces() != 0);
       case RENAME, LINK, ACQUIRE, END_EXPORT, EVICT -> true;
       default -> false;
     };
@@ -43,6 +46,11 @@ public final class EndangeredFiles {
       case END_EXPORT -> add(files, inodes.find(operation.getEndExport()));
       case EVICT ->
           operation.getEvict().getVictimsList().forEach(victim -> files.add(victim.getInode()));
+      case CHANGE_CACHE ->
+          operation
+              .getChangeCache()
+              .getEntriesList()
+              .forEach(entry -> add(files, inodes.find(entry.getReplaces())));
       case ACQUIRE -> {
         if (inodes.find(operation.getAcquire().getDirectory()) instanceof Directory top) {
           DirectoryTree.whole(inodes, top).numbers().forEach(id -> add(files, inodes.find(id)));

@@ -272,7 +272,7 @@ public final class EvictionIndex {
   public synchronized EvictingDirectories list(Namespace names) {
     Inodes inodes = names.inodes();
     List<Long> tops = inodes.evicting().stream().limit(MOST_LISTED).toList();
-    Map<Long, ByteString> paths = QuotaList.paths(inodes, tops);
+    DirectoryPaths paths = new DirectoryPaths(inodes, tops);
     EvictingDirectories.Builder list = EvictingDirectories.newBuilder();
     for (long top : tops) {
       if (inodes.find(top) instanceof Directory directory) {
@@ -283,7 +283,7 @@ public final class EvictionIndex {
                 .counts
                 .clone()
                 .setDirectory(top)
-                .setPath(paths.getOrDefault(top, ByteString.EMPTY))
+                .setPath(paths.of(top))
                 .setLru(rule.lru() != null)
                 .setTtlSeconds(rule.ttlSeconds()));
       }

@@ -49,10 +49,11 @@ final class FileCensus {
     }
   }
 
-  /** Null unless the inode is a file that has a name and may have bytes. */
+  /** Null unless the inode is a file that has a name and a home, and may have bytes. */
   static @Nullable Group groupOf(Inode inode) {
     boolean empty = inode.shownSize() == 0;
     if (inode.type() != FileType.FILE_TYPE_FILE
+        || inode.home() == 0
         || inode.links == 0
         || (empty && !inode.isAtHome())) {
       return null;

@@ -14,6 +14,11 @@ public final class HeapNeeds {
   public static long of(Operation operation) {
     return switch (operation.getOperationCase()) {
       case CREATE, LINK, SET_XATTR, ACQUIRE -> ofOne(operation);
+      case CHANGE_CACHE ->
+          operation.getChangeCache().getEntriesList().stream()
+              .filter(entry -> entry.getReplaces() == 0)
+              .mapToLong(entry -> 2 * OBJECT_BYTES + entry.getSerializedSize())
+              .sum();
       case LOCK ->
           operation.getLock().getKind() == LockKind.LOCK_KIND_UNLOCK ? 0 : ofOne(operation);
       case DELEGATED ->

@@ -7,6 +7,7 @@ import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Attributes;
+import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.SetAttributes;
@@ -23,6 +24,7 @@ class Inode {
   /** The extended attribute with the capabilities(7) that a program gets from its file. */
   static final ByteString CAPABILITY = ByteString.copyFromUtf8("security.capability");
 
+  private static final int PAGE_BYTES = 4096;
   private static final int MODE_BITS = 07777;
   private static final int TYPE_SHIFT = 12;
   private static final int TYPE_BITS = 3;
@@ -226,6 +228,7 @@ class Inode {
   }
 
   final Attributes attributes() {
+    boolean hasOrigin = type() == FileType.FILE_TYPE_FILE && CacheCommands.isCached(this);
     Attributes.Builder message =
         Attributes.newBuilder()
             .setInode(id)
@@ -235,7 +238,10 @@ class Inode {
             .setGid(gid)
             .setLinks(links)
             .setSize(shownSize())
-            .setAllocatedBytes(allocatedBytes)
+            .setAllocatedBytes(
+                hasOrigin
+                    ? (size + PAGE_BYTES - 1) & -PAGE_BYTES
+                    : allocatedBytes) // or tar would see only holes
             .setAtime(Messages.time(atime))
             .setMtime(Messages.time(mtime))
             .setCtime(Messages.time(ctime))
@@ -245,7 +251,7 @@ class Inode {
             .setCapability(hasCapability())
             .setNoXattrs((xattrs == null || xattrs.isEmpty()) && !StoredLayouts.isInXattrs(layout))
             .setDevice(device())
-            .setSealed(Seals.isSealed(this))
+            .setSealed(hasOrigin || Seals.isSealed(this))
             .setSealPending(Seals.isPending(this))
             .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this))
             .addAllCopies(Messages.numbers(layout.part(0).inSync()));
@@ -280,6 +286,13 @@ class Inode {
     btime = now.nanos();
     atime = Math.max(atime, now.nanos());
     modified(now);
+  }
+
+  /** Takes the version that the origin of a cache has. */
+  final void followOrigin(CacheEntry origin) {
+    size = origin.getSize();
+    mtime = Messages.nanos(origin.getMtime());
+    btime = Messages.nanos(origin.getCtime());
   }
 
   /** Carries out chmod, chown and utimens, or several of them at once. */

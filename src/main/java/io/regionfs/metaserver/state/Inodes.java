@@ -36,6 +36,7 @@ public final class Inodes {
   private final Interner<ByteString> sharedBytes = new Interner<>();
   private final Exports exports = new Exports();
   private final NavigableSet<Long> evicting = new TreeSet<>();
+  private final TreeSet<Long> caches = new TreeSet<>();
   private final Quotas quotas = new Quotas();
   private final Delegations delegations = new Delegations(quotas.hosts());
   private @Nullable Set<Long> removed;
@@ -63,6 +64,11 @@ public final class Inodes {
   /** The directories that are {@link EvictionRule#isTop}. The set is derived from the inodes. */
   NavigableSet<Long> evicting() {
     return evicting;
+  }
+
+  /** The top directories of caches. Derived from their attributes. */
+  NavigableSet<Long> caches() {
+    return caches;
   }
 
   public Delegations delegations() {
@@ -219,6 +225,11 @@ public final class Inodes {
 
   void setXattrs(Inode inode, Xattrs xattrs) {
     touch(inode);
+    if (xattrs.get(CacheCommands.CACHE) != null) {
+      caches.add(inode.id);
+    } else if (!caches.isEmpty()) {
+      caches.remove(inode.id);
+    }
     if (xattrs.isEmpty()) {
       inode.xattrs = null;
     } else {
@@ -297,6 +308,7 @@ public final class Inodes {
     }
     exports.remove(inode.id);
     evicting.remove(inode.id);
+    caches.remove(inode.id);
     delegations.remove(inode.id);
     quotas.removed(inode);
     layouts.remove(inode.layout());

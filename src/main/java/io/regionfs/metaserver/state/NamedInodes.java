@@ -42,6 +42,7 @@ public final class NamedInodes {
       case TAKE_HOME -> List.of(operation.getTakeHome().getInode());
       case SALVAGE ->
           operation.getSalvage().getFilesList().stream().map(SalvagedFile::getInode).toList();
+      case CHANGE_CACHE -> List.of(operation.getChangeCache().getDirectory());
       case SET_QUOTA -> List.of(operation.getSetQuota().getDirectory());
       // Eviction leaves out what is delegated.
       case EVICT, MAKE_ROOM, LOST_BYTES, UNREADABLE -> List.of();

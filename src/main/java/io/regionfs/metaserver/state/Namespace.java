@@ -58,6 +58,7 @@ public final class Namespace {
   private final NameCommands names =
       new NameCommands(inodes, nodes, sessions, inodeCommands, layouts, quotas);
   private final Renames renames = new Renames(inodes, quotas);
+  private final CacheCommands caches = new CacheCommands(inodes, nodes);
   private final OldLayoutCommands oldLayouts = new OldLayoutCommands(inodes, nodes, layouts);
   private final Queries queries = new Queries(inodes, locks, exports, allowances);
   private final DelegatedCommands delegated = new DelegatedCommands(inodes, this::applyDelegated);
@@ -152,6 +153,7 @@ public final class Namespace {
    */
   private Reply run(Command command, LongSupplier newInode, Stamp now) {
     Operation operation = command.getOperation();
+    caches.checkWritable(operation);
     return switch (operation.getOperationCase()) {
       case CREATE -> names.create(operation.getCreate(), newInode, now);
       case LINK -> names.link(operation.getLink(), now);
@@ -189,6 +191,7 @@ public final class Namespace {
       case SET_QUOTA -> quotas.set(operation.getSetQuota());
       case REPAIR_QUOTAS -> QuotaCheck.run(inodes, true);
       case REQUEST_ALLOWANCE -> allowances.request(operation.getRequestAllowance());
+      case CHANGE_CACHE -> caches.change(operation.getChangeCache(), newInode, now);
       case SALVAGE -> new SalvageCommand(inodes, names).run(operation.getSalvage(), now);
       case EVICT -> EvictCommand.run(inodes, operation.getEvict(), now);
       case MAKE_ROOM, LOST_BYTES, UNREADABLE, OPERATION_NOT_SET ->
@@ -326,6 +329,7 @@ public final class Namespace {
       return switch (query.getQueryCase()) {
         case DELEGATED_PART -> delegated.part(query.getDelegatedPart());
         case FILE_COUNTS -> mutations.census().count(query.getFileCounts(), inodes, nodes);
+        case CACHES_AFTER -> caches.list(query.getCachesAfter());
         case FILES_AT -> FileCensus.list(query.getFilesAt(), inodes);
         default -> queries.answer(query);
       };

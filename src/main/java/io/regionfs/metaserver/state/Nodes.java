@@ -91,6 +91,10 @@ public final class Nodes {
           Errno.EOPNOTSUPP,
           "this host does not know the layouts of some files: upgrade RegionFS on it first");
     }
+    if (!identity.getKnowsCaches() && !inodes.caches().isEmpty()) {
+      throw new RefusedException(
+          Errno.EOPNOTSUPP, "this host does not know caches: upgrade RegionFS on it first");
+    }
     Member known = byKey.get(identity.getKey());
     if (known != null) {
       checkSuccession(known, identity);

@@ -1,0 +1,169 @@
+package io.regionfs.cache;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.regionfs.data.OriginRegion;
+import io.regionfs.data.Origins;
+import io.regionfs.data.Region;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.Memory;
+import io.regionfs.proto.CacheCounts;
+import io.regionfs.proto.CachedAt;
+import io.regionfs.proto.Load;
+import io.regionfs.proto.OriginRead;
+import io.regionfs.store.CachedReplica;
+import io.regionfs.store.CachedReplicas;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.LongAdder;
+
+/**
+ * What differs for the sealed files that have an origin instead of a home. A file's tracker is also
+ * its <i>keeper</i>: it begins a replica for whichever host asks, and so is the first link of the
+ * chain. So a file is loaded once, and a cache spreads over the memory of all hosts, also if only
+ * one reads it. Safe for use by many threads.
+ */
+public final class OriginFiles {
+  private final Origins origins;
+  private final Metadata metadata;
+  private final CachedReplicas cached;
+  private final SealedFiles files;
+  private final Map<InodeId, Counts> counts = new ConcurrentHashMap<>();
+
+  /** The change time of each top directory when its replicas were examined. For the audit only. */
+  private Map<InodeId, Instant> examined = Map.of();
+
+  private record Counts(LongAdder opens, LongAdder misses) {}
+
+  OriginFiles(SealedFiles.Host host, SealedFiles files) {
+    this.origins = host.origins();
+    this.metadata = host.metadata();
+    this.cached = host.memory().cached();
+    this.files = files;
+  }
+
+  Region source(Attributes file) {
+    return new OriginRegion(file, origins);
+  }
+
+  CachedReplica.OfCache describe(Attributes file) {
+    Peers peers = files.peers();
+    return new CachedReplica.OfCache(
+        cacheOf(file.inode()), !peers.keeperOf(file.inode()).equals(peers.self()));
+  }
+
+  private InodeId cacheOf(InodeId file) {
+    CachedReplica replica = cached.find(file);
+    InodeId known = replica == null ? null : replica.cache();
+    return known != null ? known : origins.cacheOf(file);
+  }
+
+  /** Answers a host that begins to fetch or read a file which this host keeps. */
+  List<CachedAt> load(Load load) {
+    InodeId inode = new InodeId(load.getReplica().getInode());
+    CachedReplica known = cached.find(inode);
+    Attributes file = known != null ? known.file() : metadata.attributes(inode);
+    if (!file.hasOrigin() || file.size() == 0) {
+      throw new FsException(Errno.EINVAL, "file " + inode + " has no bytes at an origin");
+    }
+    Tracker tracker = files.peers().tracker();
+    CachedReplica own = files.begin(file, load.getTicket());
+    if (own != null) {
+      cached.used(own);
+      tracker.note(files.peers().own(inode, own.number()));
+    }
+    return tracker.join(load.getReplica());
+  }
+
+  void opened(InodeId file) {
+    countsOf(cacheOf(file)).opens.increment();
+  }
+
+  /**
+   * This host has begun to read the file from its origin.
+   *
+   * @param ticket of the prefetch that has asked for it; 0: a program has
+   */
+  void loading(InodeId file, long ticket) {
+    if (ticket == 0) {
+      countsOf(cacheOf(file)).misses.increment();
+    }
+    CachedReplica replica = cached.find(file);
+    if (replica != null) {
+      cached.loadsFromOrigin(replica);
+    }
+  }
+
+  private Counts countsOf(InodeId top) {
+    return counts.computeIfAbsent(top, key -> new Counts(new LongAdder(), new LongAdder()));
+  }
+
+  /** The use of a cache at this host. */
+  public CacheCounts counts(InodeId top) {
+    Counts own = countsOf(top);
+    return CacheCounts.newBuilder()
+        .setOpens(own.opens.sum())
+        .setMisses(own.misses.sum())
+        .setCachedBytes(
+            cached.all().stream()
+                .filter(replica -> top.equals(replica.cache()))
+                .mapToLong(CachedReplica::presentBytes)
+                .sum())
+        .build();
+  }
+
+  /** Reads at most a piece for a program without a mount. */
+  public ByteString read(Attributes file, OriginRead range) {
+    byte[] bytes = new byte[range.getLength()];
+    try (Region region = new SealedRegion(files, cached, file)) {
+      if (range.getOpens()) {
+        region.prepare();
+      }
+      files.withBuffer(
+          buffer ->
+              region.read(
+                  range.getOffset(),
+                  bytes.length,
+                  buffer,
+                  (address, length) -> Memory.get(address, bytes, 0, length)));
+    }
+    return UnsafeByteOperations.unsafeWrap(bytes);
+  }
+
+  /** The replicas of caches that were refreshed or removed since the last call. */
+  List<CachedReplica> suspects(List<CachedReplica> replicas) {
+    Map<InodeId, Instant> now = new HashMap<>();
+    List<CachedReplica> suspects = new ArrayList<>();
+    for (CachedReplica replica : replicas) {
+      InodeId top = replica.cache();
+      if (top != null) {
+        Instant changed = now.computeIfAbsent(top, this::changeTime);
+        if (changed.equals(Instant.MAX) || !changed.equals(examined.get(top))) {
+          suspects.add(replica);
+        }
+      }
+    }
+    examined = now;
+    return suspects;
+  }
+
+  /** {@link Instant#MAX} if the directory is gone. */
+  private Instant changeTime(InodeId top) {
+    try {
+      return metadata.attributes(top).ctime();
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return Instant.MAX;
+    }
+  }
+}

@@ -1,0 +1,211 @@
+package io.regionfs.daemon;
+
+import io.regionfs.admin.CacheMessages;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Messages;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.Credentials;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.origin.CacheTree;
+import io.regionfs.origin.OriginClient;
+import io.regionfs.origin.OriginService;
+import io.regionfs.posix.ActingUser;
+import io.regionfs.posix.Users;
+import io.regionfs.proto.CacheCounts;
+import io.regionfs.proto.CacheImport;
+import io.regionfs.proto.CacheRecord;
+import io.regionfs.proto.ListedCache;
+import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Answers the commands about caches that a user of this host sends to its node. {@link UserCaches}
+ * passes on those of ordinary users on root's mount.
+ *
+ * @param metadata waits for the service, but not without limit
+ * @param service null on a read-only host
+ * @param mountPoint the directory under which the paths are shown
+ */
+record CacheControl(
+    MetadataClient metadata,
+    OriginClient origins,
+    @Nullable OriginService service,
+    String mountPoint) {
+  private static final Duration REMOVING = Duration.ofSeconds(2);
+  private static final int ASKED_AT_ONCE = 32;
+
+  ControlCommand.Empty add(CacheMessages.Add request) {
+    return add(request, reader(request.user()));
+  }
+
+  ControlCommand.Empty add(CacheMessages.Add request, Credentials reader) {
+    if (service == null) {
+      throw new CommandException("this is a read-only host: add the cache on another one");
+    }
+    try {
+      service.add(new InodeId(request.directory()), request.origin(), reader);
+    } catch (FsException e) {
+      boolean old = e.errno() == Errno.EINVAL && e.detail().equals("unknown operation");
+      throw new CommandException(
+          old ? "the metadata service does not know caches: upgrade it first" : e.detail(), e);
+    }
+    return new ControlCommand.Empty();
+  }
+
+  private static Credentials reader(@Nullable Long user) {
+    Credentials own = ActingUser.own();
+    if (user == null || user.intValue() == own.uid()) {
+      return own;
+    }
+    if (own.uid() != 0) {
+      throw new CommandException("only a mount of root can read as another user: leave --user out");
+    }
+    Credentials known = Users.credentialsOf(user.intValue());
+    if (known == null) {
+      throw new CommandException("this host has no user with the number " + user);
+    }
+    return known;
+  }
+
+  CacheMessages.Import refresh(CacheMessages.Refresh request) {
+    InodeId top = new InodeId(request.directory());
+    String origin = recordOf(top).getOrigin();
+    if (request.host() == 0) {
+      try {
+        OriginClient.Answer begun = origins.beginImport(top);
+        return describe(origin, begun.host().id(), begun.reply().getCacheImport());
+      } catch (FsException e) {
+        throw new CommandException(e.detail() + ": the cache stays as it is", e);
+      }
+    }
+    NodeId host = new NodeId((int) request.host());
+    try {
+      return describe(origin, host, origins.importAt(host, top));
+    } catch (FsException e) {
+      throw new CommandException(
+          "host %s was examining %s (%s): run 'regionfs cache refresh' again"
+              .formatted(metadata.node(host).name(), origin, e.detail()),
+          e);
+    }
+  }
+
+  private static CacheMessages.Import describe(String origin, NodeId host, CacheImport state) {
+    return new CacheMessages.Import(
+        origin,
+        host.value(),
+        state.getFinished(),
+        state.getFiles(),
+        state.getBytes(),
+        state.getAdded(),
+        state.getReplaced(),
+        state.getRemoved(),
+        state.getLeftOut(),
+        state.getFailed(),
+        List.copyOf(state.getRemarksList()));
+  }
+
+  CacheMessages.Removed remove(CacheMessages.Remove request) {
+    InodeId top = new InodeId(request.directory());
+    var unused = recordOf(top);
+    return new CacheMessages.Removed(new CacheTree(metadata, top).remove(REMOVING));
+  }
+
+  CacheRecord recordOf(InodeId top) {
+    try {
+      return new CacheTree(metadata, top).record();
+    } catch (FsException e) {
+      if (e.errno() == Errno.ENODATA) {
+        throw new CommandException(
+            "this is not the top directory of a cache: see 'regionfs cache list'", e);
+      }
+      throw e;
+    }
+  }
+
+  CacheMessages.Caches list() {
+    return list(cache -> true);
+  }
+
+  CacheMessages.Caches list(Predicate<ListedCache> shown) {
+    List<ClusterNode> hosts = metadata.nodes().stream().filter(ClusterNode::isLender).toList();
+    ExecutorService threads =
+        Executors.newFixedThreadPool(ASKED_AT_ONCE, DaemonThreads.numbered("cache-list"));
+    try {
+      Map<ListedCache, List<CompletableFuture<CacheCounts>>> asked = new LinkedHashMap<>();
+      for (ListedCache cache : metadata.caches().stream().filter(shown).toList()) {
+        InodeId top = new InodeId(cache.getDirectory());
+        asked.put(
+            cache,
+            hosts.stream()
+                .map(
+                    host ->
+                        CompletableFuture.supplyAsync(() -> origins.countsAt(host, top), threads))
+                .toList());
+      }
+      List<CacheMessages.Cache> caches = new ArrayList<>();
+      asked.forEach(
+          (cache, counts) ->
+              caches.add(
+                  describe(cache, hosts, counts.stream().map(CompletableFuture::join).toList())));
+      return new CacheMessages.Caches(caches);
+    } finally {
+      threads.shutdownNow();
+    }
+  }
+
+  /**
+   * @param counts of each of the hosts
+   */
+  private CacheMessages.Cache describe(
+      ListedCache cache, List<ClusterNode> hosts, List<CacheCounts> counts) {
+    CacheRecord record = cache.getRecord();
+    List<CacheMessages.Host> described = new ArrayList<>();
+    for (int i = 0; i < hosts.size(); i++) {
+      CacheCounts one = counts.get(i);
+      described.add(
+          new CacheMessages.Host(
+              hosts.get(i).name(),
+              one.getCachedBytes(),
+              one.getLoadedBytes(),
+              one.getUnreachable().isEmpty() ? null : one.getUnreachable()));
+    }
+    long misses = counts.stream().mapToLong(CacheCounts::getMisses).sum();
+    return new CacheMessages.Cache(
+        mountPoint + cache.getPath().toStringUtf8(),
+        record.getOrigin(),
+        Integer.toUnsignedLong(record.getReader().getUid()),
+        state(record, described),
+        record.hasRefreshed() ? Messages.instant(record.getRefreshed()).toString() : null,
+        record.getFiles(),
+        record.getBytes(),
+        counts.stream().mapToLong(CacheCounts::getCachedBytes).sum(),
+        counts.stream().mapToLong(CacheCounts::getLoadedBytes).sum(),
+        Math.max(0, counts.stream().mapToLong(CacheCounts::getOpens).sum() - misses),
+        misses,
+        described);
+  }
+
+  private static String state(CacheRecord record, List<CacheMessages.Host> hosts) {
+    if (record.getRemoving()) {
+      return "removing";
+    }
+    if (hosts.stream().allMatch(host -> host.unreachable() != null)) {
+      return "unreachable";
+    }
+    return record.hasRefreshed() ? "ready" : "incomplete";
+  }
+}

@@ -1,0 +1,55 @@
+package io.regionfs.daemon;
+
+import io.regionfs.admin.CacheMessages;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.ControlServer;
+import io.regionfs.model.Credentials;
+import io.regionfs.model.InodeId;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+
+/**
+ * Answers the commands about caches of an ordinary user on root's mount. The origin is read with
+ * the rights that the user's process had, and a user changes no cache of another.
+ */
+record UserCaches(CacheControl control, Credentials user, UserPaths paths) {
+  List<ControlServer.Handler<?, ?>> handlers() {
+    return List.of(
+        new ControlServer.Handler<>(ControlCommand.CACHE_ADD, this::add),
+        new ControlServer.Handler<>(ControlCommand.CACHE_REFRESH, this::refresh),
+        new ControlServer.Handler<>(ControlCommand.CACHE_REMOVE, this::remove),
+        new ControlServer.Handler<>(ControlCommand.CACHE_LIST, unused -> list()));
+  }
+
+  ControlCommand.Empty add(CacheMessages.Add request) {
+    if (request.user() != null && request.user().intValue() != user.uid()) {
+      throw new CommandException("permission denied: only root can name another user");
+    }
+    if (control.metadata().attributes(new InodeId(request.directory())).uid() != user.uid()) {
+      throw new CommandException("permission denied: the directory has to be your own");
+    }
+    return control.add(request, user);
+  }
+
+  CacheMessages.Import refresh(CacheMessages.Refresh request) {
+    checkOwn(request.directory());
+    return control.refresh(request);
+  }
+
+  CacheMessages.Removed remove(CacheMessages.Remove request) {
+    checkOwn(request.directory());
+    return control.remove(request);
+  }
+
+  private void checkOwn(long top) {
+    if (control.recordOf(new InodeId(top)).getReader().getUid() != user.uid()) {
+      throw new CommandException("permission denied: another user has added this cache");
+    }
+  }
+
+  CacheMessages.Caches list() {
+    return control.list(
+        cache -> paths.maySee(cache.getPath().toString(StandardCharsets.ISO_8859_1)));
+  }
+}

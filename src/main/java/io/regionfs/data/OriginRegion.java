@@ -1,0 +1,46 @@
+package io.regionfs.data;
+
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import java.time.Instant;
+
+/** A file of a cache, as its origin has it. It shows no holes. */
+public final class OriginRegion extends ReadOnlyRegion {
+  private final Attributes file;
+  private final Origins origins;
+
+  public OriginRegion(Attributes file, Origins origins) {
+    super(file);
+    this.file = file;
+    this.origins = origins;
+  }
+
+  @Override
+  public void prepare() {
+    origins.prepare(file.inode());
+  }
+
+  @Override
+  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    int count = readable(offset, length, staging);
+    origins.read(file.inode(), offset, staging.address(), count);
+    sink.accept(staging.address(), count);
+  }
+
+  @Override
+  public long seek(long offset, boolean hole) {
+    if (offset >= file.size()) {
+      throw new FsException(Errno.ENXIO, "nothing to be found from " + offset);
+    }
+    return hole ? file.size() : offset;
+  }
+
+  @Override
+  public void setModified(Instant mtime) {
+    throw new FsException(Errno.EROFS, "file " + file.inode() + " is in a cache");
+  }
+
+  @Override
+  public void close() {}
+}

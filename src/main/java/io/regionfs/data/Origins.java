@@ -1,0 +1,19 @@
+package io.regionfs.data;
+
+import io.regionfs.model.InodeId;
+
+/**
+ * Reads the files of caches from their origins. Besides EINTR and ETIMEDOUT, a read fails with
+ * ESTALE if the origin does not have the file's version any more, with EACCES if the cache's user
+ * may not read it, and with ENXIO if no host can reach the origin.
+ */
+public interface Origins {
+  /** The top directory of the file's cache. */
+  InodeId cacheOf(InodeId file);
+
+  /** Reads a range that is within the file. */
+  void read(InodeId file, long offset, long address, int length);
+
+  /** As {@link Region#prepare}. */
+  void prepare(InodeId file);
+}

@@ -1,0 +1,48 @@
+package io.regionfs.fs;
+
+import io.regionfs.data.Region;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import java.time.Duration;
+
+/**
+ * Opens the files of caches. If the origin has changed and the old bytes are in no memory, the host
+ * that notices it gives the name to the new version. The open waits for that and answers ENOENT, as
+ * for any file that was replaced after its lookup. So the path is resolved again.
+ */
+record OriginOpens(Metadata metadata) {
+  private static final Duration TAKE_OVER = Duration.ofSeconds(10);
+  private static final long PAUSE_MILLIS = 5;
+
+  /** Closes the hold if it fails. */
+  void prepare(OpenInodes.Hold hold) {
+    try {
+      Region region = hold.inode().regionIfWritten();
+      if (region != null) {
+        region.prepare();
+      }
+    } catch (RuntimeException e) {
+      hold.close();
+      if (e instanceof FsException failure && failure.errno() == Errno.ESTALE) {
+        awaitTakeOver(hold.inode().id(), failure);
+      }
+      throw e;
+    }
+  }
+
+  private void awaitTakeOver(InodeId file, FsException stale) {
+    long start = System.nanoTime();
+    while (System.nanoTime() - start < TAKE_OVER.toNanos()) {
+      if (metadata.attributes(file).links() == 0) {
+        throw new FsException(Errno.ENOENT, stale.detail(), stale);
+      }
+      try {
+        Thread.sleep(PAUSE_MILLIS);
+      } catch (InterruptedException e) {
+        throw OpenInode.interrupted(file, e);
+      }
+    }
+  }
+}

@@ -1,0 +1,161 @@
+package io.regionfs.origin;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.ByteString;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.proto.CacheImport;
+import io.regionfs.proto.CacheRecord;
+import io.regionfs.proto.OriginRead;
+import io.regionfs.proto.Reply;
+import io.regionfs.threads.DaemonThreads;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What this node does with the origin of one cache. Each cache has threads of its own, so an origin
+ * that hangs delays no other.
+ */
+final class LocalOrigin implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(LocalOrigin.class);
+
+  /** An origin's latency is hidden only by many requests at once. */
+  private static final int THREADS = 32;
+
+  /** Calls that may wait for a thread. Callers repeat them while the origin hangs. */
+  private static final int MOST_WAITING = 4096;
+
+  /** For so long, an origin that was found counts as mounted. Each file is checked besides. */
+  private static final long CHECKED_NANOS = Duration.ofSeconds(5).toNanos();
+
+  private final CacheTree tree;
+  private final OriginIdentity identity;
+  private final ThreadPoolExecutor calls = threads("origin-read");
+  private final ThreadPoolExecutor imports = threads("origin-import");
+  private final Set<InodeId> takenOver = ConcurrentHashMap.newKeySet();
+  private final LongAdder loadedBytes = new LongAdder();
+  private volatile long checkedUntil = System.nanoTime();
+
+  @GuardedBy("this")
+  private @Nullable TreeImport lastImport;
+
+  /**
+   * @param tree with the client for changes
+   */
+  LocalOrigin(CacheTree tree, OriginIdentity identity) {
+    this.tree = tree;
+    this.identity = identity;
+  }
+
+  private static ThreadPoolExecutor threads(String name) {
+    ThreadPoolExecutor threads =
+        new ThreadPoolExecutor(
+            THREADS,
+            THREADS,
+            10,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            DaemonThreads.numbered(name));
+    threads.allowCoreThreadTimeOut(true);
+    return threads;
+  }
+
+  /** Runs a task that may block on the origin. */
+  CompletableFuture<Reply> submit(Supplier<Reply> task) {
+    return calls.getQueue().size() < MOST_WAITING
+        ? CompletableFuture.supplyAsync(task, calls)
+        : CompletableFuture.failedFuture(new FsException(Errno.EAGAIN, "it does not answer"));
+  }
+
+  long loadedBytes() {
+    return loadedBytes.sum();
+  }
+
+  /** ENXIO unless this host has the origin now. */
+  void check(CacheRecord cache) {
+    try {
+      identity.check(cache);
+      checkedUntil = System.nanoTime() + CHECKED_NANOS;
+    } catch (IOException e) {
+      checkedUntil = System.nanoTime();
+      throw new FsException(Errno.ENXIO, String.valueOf(e.getMessage()), e);
+    }
+  }
+
+  /** ESTALE if the origin has another version, EACCES if the user may not read it, ENXIO. */
+  ByteString read(CacheRecord cache, Attributes file, String path, OriginRead range) {
+    if (System.nanoTime() - checkedUntil >= 0) {
+      check(cache);
+    }
+    OriginDirectory origin = new OriginDirectory(cache);
+    ByteString bytes = null;
+    try {
+      bytes = origin.read(path, Version.of(file), range.getOffset(), range.getLength());
+    } catch (IOException e) {
+      if (!OriginDirectory.isGone(e) && !OriginDirectory.is(e, Errno.ESTALE)) {
+        check(cache);
+        Errno errno = OriginDirectory.is(e, Errno.EACCES) ? Errno.EACCES : Errno.ENXIO;
+        throw new FsException(errno, origin.shown(path) + ": " + e.getMessage(), e);
+      }
+    }
+    if (bytes == null) {
+      check(cache);
+      takeOverSoon(cache, file.inode(), path);
+      throw new FsException(Errno.ESTALE, origin.shown(path) + " has changed");
+    }
+    loadedBytes.add(bytes.size());
+    return bytes;
+  }
+
+  /** The read must not wait for this, because the commit waits for the reader's kernel. */
+  private void takeOverSoon(CacheRecord cache, InodeId file, String path) {
+    if (takenOver.add(file)) {
+      calls.execute(
+          () -> {
+            try {
+              new TreeImport(tree, cache, imports).takeOver(file, path);
+            } catch (IOException | InterruptedException | FsException e) {
+              LOG.debug("The new version of inode {} was not taken over: {}", file, e.toString());
+            } finally {
+              takenOver.remove(file);
+            }
+          });
+    }
+  }
+
+  /** Begins an import unless one is running. */
+  synchronized CacheImport beginImport(CacheRecord cache) {
+    if (lastImport == null || lastImport.state().getFinished()) {
+      lastImport = new TreeImport(tree, cache, imports);
+      lastImport.start();
+    }
+    return lastImport.state();
+  }
+
+  synchronized CacheImport importState() {
+    if (lastImport == null) {
+      throw new FsException(Errno.ESRCH, "the host has started again");
+    }
+    return lastImport.state();
+  }
+
+  /** Does not wait for threads that the origin blocks. */
+  @Override
+  public void close() {
+    calls.shutdownNow();
+    imports.shutdownNow();
+  }
+}

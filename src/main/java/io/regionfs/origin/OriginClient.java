@@ -1,0 +1,326 @@
+package io.regionfs.origin;
+
+import com.google.protobuf.ByteString;
+import io.regionfs.data.Origins;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.posix.Memory;
+import io.regionfs.proto.CacheCounts;
+import io.regionfs.proto.CacheImport;
+import io.regionfs.proto.OriginCall;
+import io.regionfs.proto.OriginRead;
+import io.regionfs.proto.Ping;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.Refusal;
+import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcException;
+import io.regionfs.rpc.RpcHandler;
+import io.regionfs.rpc.RpcTransport;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Asks a host that can reach an origin: this one if it can, else the others in turn. Safe for use
+ * by many threads.
+ *
+ * <p>While a host may still answer, a call waits, until the thread is interrupted (EINTR) or the
+ * mount's timeout has passed (ETIMEDOUT). If every host says that it cannot reach the origin, the
+ * call fails with ENXIO. Each failure names the origin.
+ */
+public final class OriginClient implements Origins, AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(OriginClient.class);
+  private static final int MOST_BYTES_IN_A_REPLY = RpcTransport.MAX_CALL_BYTES / 2;
+
+  /** Each round waits twice as long for a host as the one before. */
+  private static final Duration FIRST_ATTEMPT = Duration.ofSeconds(10);
+
+  private static final Duration LONGEST_ATTEMPT = Duration.ofMinutes(5);
+  private static final Duration COMMAND = Duration.ofSeconds(15);
+  private static final Duration QUESTION = Duration.ofSeconds(4);
+  private static final long PAUSE_MILLIS = 200;
+
+  /** For so long after a failure, a host is asked last, and the log is not told again. */
+  private static final long REMEMBERED_NANOS = Duration.ofSeconds(10).toNanos();
+
+  private final MetadataClient metadata;
+  private final RpcTransport transport;
+  private final @Nullable Duration timeout;
+  private final boolean program;
+  private final Map<NodeId, Peer> peers = new ConcurrentHashMap<>();
+  private final Map<Attempt, Long> failedAt = new ConcurrentHashMap<>();
+  private final Map<InodeId, Long> warnedAt = new ConcurrentHashMap<>();
+  private volatile @Nullable Own own;
+  private volatile boolean closed;
+
+  private record Peer(InetSocketAddress address, RpcClient client) {}
+
+  private record Attempt(InodeId cache, NodeId host) {}
+
+  private record Own(NodeId node, RpcHandler service) {}
+
+  /** The reply of a host that can reach the origin. */
+  public record Answer(ClusterNode host, Reply reply) {}
+
+  /**
+   * @param timeout of reads; null: none
+   * @param program whether this process has no mount, so that nodes cache the files for it
+   */
+  public OriginClient(
+      MetadataClient metadata,
+      RpcTransport transport,
+      @Nullable Duration timeout,
+      boolean program) {
+    this.program = program;
+    this.metadata = metadata;
+    this.transport = transport;
+    this.timeout = timeout;
+  }
+
+  /** This process is a node, whose service is called without the network. */
+  public void connect(NodeId self, RpcHandler service) {
+    own = new Own(self, service);
+  }
+
+  @Override
+  public InodeId cacheOf(InodeId file) {
+    return whileCached(file, () -> new InodeId(CacheTree.placeOf(metadata, file).getCache()));
+  }
+
+  @Override
+  public void read(InodeId file, long offset, long address, int length) {
+    for (int done = 0; done < length; ) {
+      OriginRead rest =
+          OriginRead.newBuilder().setOffset(offset + done).setLength(length - done).build();
+      ByteString bytes = readSome(file, rest);
+      Memory.put(address + done, bytes.toByteArray(), 0, bytes.size());
+      done += bytes.size();
+    }
+  }
+
+  @Override
+  public void prepare(InodeId file) {
+    var unused = readSome(file, OriginRead.newBuilder().setLength(1).setOpens(true).build());
+  }
+
+  private ByteString readSome(InodeId file, OriginRead range) {
+    Function<NodeId, OriginCall.Builder> call =
+        host -> {
+          int most = serviceOf(host) != null ? OriginService.MOST_BYTES : MOST_BYTES_IN_A_REPLY;
+          return OriginCall.newBuilder()
+              .setInode(file.value())
+              .setRead(
+                  range.toBuilder()
+                      .setLength(Math.min(range.getLength(), most))
+                      .setCached(program));
+        };
+    ByteString bytes =
+        whileCached(file, () -> askAny(cacheOf(file), file, call, timeout)).reply().getValue();
+    if (bytes.isEmpty() || bytes.size() > range.getLength()) {
+      throw new FsException(Errno.EPROTO, bytes.size() + " bytes for " + range.getLength());
+    }
+    return bytes;
+  }
+
+  private static <T> T whileCached(InodeId file, Supplier<T> call) {
+    try {
+      return call.get();
+    } catch (FsException e) {
+      if (e.errno() == Errno.ENOENT || e.errno() == Errno.ENODATA) {
+        throw new FsException(Errno.ESTALE, "inode " + file + " is not in its cache any more", e);
+      }
+      throw e;
+    }
+  }
+
+  /** Has a host begin to import the tree of a cache, unless it is at that already. */
+  public Answer beginImport(InodeId top) {
+    return askAny(
+        top, top, host -> OriginCall.newBuilder().setInode(top.value()).setRefresh(true), COMMAND);
+  }
+
+  /** How far that import is. */
+  public CacheImport importAt(NodeId host, InodeId top) {
+    OriginCall.Builder call = OriginCall.newBuilder().setInode(top.value()).setRefresh(false);
+    Reply reply = ask(metadata.node(host), call, COMMAND);
+    if (reply.getErrno() != 0) {
+      throw new FsException(Errno.of(reply.getErrno()), reply.getDetail());
+    }
+    return reply.getCacheImport();
+  }
+
+  /** What a host has done for a cache. If it does not answer, the origin is unreachable there. */
+  public CacheCounts countsAt(ClusterNode host, InodeId top) {
+    OriginCall.Builder call =
+        OriginCall.newBuilder().setInode(top.value()).setCounts(Ping.getDefaultInstance());
+    Reply reply = ask(host, call, QUESTION);
+    return reply.getErrno() == 0
+        ? reply.getCacheCounts()
+        : CacheCounts.newBuilder().setUnreachable(reply.getDetail()).build();
+  }
+
+  private Answer askAny(
+      InodeId top,
+      InodeId subject,
+      Function<NodeId, OriginCall.Builder> call,
+      @Nullable Duration limit) {
+    long start = System.nanoTime();
+    for (Duration attempt = FIRST_ATTEMPT; true; attempt = doubled(attempt)) {
+      List<String> reasons = new ArrayList<>();
+      boolean mayAnswer = false;
+      for (ClusterNode host : hostsFor(top, subject)) {
+        Duration left = limit == null ? attempt : limit.minusNanos(System.nanoTime() - start);
+        if (left.isNegative() || left.isZero()) {
+          mayAnswer = true;
+          break;
+        }
+        Reply reply = ask(host, call.apply(host.id()), shorter(attempt, left));
+        if (reply.getErrno() == 0) {
+          return new Answer(host, reply);
+        }
+        Errno errno = Errno.of(reply.getErrno());
+        boolean silent = errno == Errno.EAGAIN || errno == Errno.ETIMEDOUT || errno == Errno.EIO;
+        if (!silent && errno != Errno.ENXIO) {
+          throw warned(top, new FsException(errno, reply.getDetail()));
+        }
+        failedAt.put(new Attempt(top, host.id()), System.nanoTime());
+        reasons.add(host.name() + ": " + reply.getDetail());
+        mayAnswer |= silent;
+      }
+      String origin = "the origin " + new CacheTree(metadata, top).record().getOrigin();
+      String why = reasons.isEmpty() ? "" : " (" + String.join("; ", reasons) + ")";
+      if (!mayAnswer || closed) {
+        throw warned(top, new FsException(Errno.ENXIO, "no host can read " + origin + why));
+      }
+      FsException late =
+          warned(top, new FsException(Errno.ETIMEDOUT, origin + " does not answer" + why));
+      if (limit != null && System.nanoTime() - start >= limit.toNanos()) {
+        throw late;
+      }
+      pause();
+    }
+  }
+
+  private static Duration doubled(Duration attempt) {
+    return shorter(attempt.multipliedBy(2), LONGEST_ATTEMPT);
+  }
+
+  private static Duration shorter(Duration one, Duration other) {
+    return one.compareTo(other) < 0 ? one : other;
+  }
+
+  /** A program gets only the error's number, so the log has to name the origin. */
+  private FsException warned(InodeId top, FsException failure) {
+    if (!isRecent(warnedAt.get(top))) {
+      warnedAt.put(top, System.nanoTime());
+      LOG.warn("{}", failure.detail());
+    }
+    return failure;
+  }
+
+  private static boolean isRecent(@Nullable Long time) {
+    return time != null && System.nanoTime() - time < REMEMBERED_NANOS;
+  }
+
+  /**
+   * This host, the others in an order that depends on the subject, and last those that have just
+   * failed.
+   */
+  private List<ClusterNode> hostsFor(InodeId top, InodeId subject) {
+    List<ClusterNode> hosts = new ArrayList<>(metadata.recentNodes());
+    hosts.removeIf(host -> !host.isLender());
+    Collections.shuffle(hosts, new Random(new SplittableRandom(subject.value()).nextLong()));
+    Set<ClusterNode> failed =
+        hosts.stream()
+            .filter(host -> isRecent(failedAt.get(new Attempt(top, host.id()))))
+            .collect(Collectors.toSet());
+    hosts.sort(
+        Comparator.<ClusterNode, Boolean>comparing(failed::contains)
+            .thenComparing(host -> serviceOf(host.id()) == null));
+    return hosts;
+  }
+
+  private @Nullable RpcHandler serviceOf(NodeId host) {
+    Own here = own;
+    return here != null && here.node.equals(host) ? here.service : null;
+  }
+
+  /** A host that does not answer counts as one that has answered EAGAIN. */
+  private Reply ask(ClusterNode host, OriginCall.Builder call, Duration deadline) {
+    Request request = Request.newBuilder().setClientId(1).setOrigin(call).build();
+    RpcHandler service = serviceOf(host.id());
+    try {
+      if (service == null) {
+        return clientOf(host).call(request, deadline);
+      }
+      CompletableFuture<Reply> reply = new CompletableFuture<>();
+      service.handle(request, reply::complete);
+      return reply.get(deadline.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (RpcException | TimeoutException | ExecutionException e) {
+      return Refusal.of(Errno.EAGAIN, "no answer");
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // closed when the address changes, or by close()
+  private RpcClient clientOf(ClusterNode host) {
+    return peers.compute(
+            host.id(),
+            (id, known) -> {
+              if (known != null && known.address.equals(host.rpc())) {
+                return known;
+              }
+              if (known != null) {
+                known.client.close();
+              }
+              return new Peer(
+                  host.rpc(),
+                  host.readOnly()
+                      ? transport.clientOfReadOnlyHost(host.rpc())
+                      : transport.client(host.rpc()));
+            })
+        .client;
+  }
+
+  private static void pause() {
+    try {
+      Thread.sleep(PAUSE_MILLIS);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  private static FsException interrupted(InterruptedException e) {
+    return new FsException(Errno.EINTR, "interrupted while an origin is awaited", e);
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    peers.values().forEach(peer -> peer.client.close());
+  }
+}

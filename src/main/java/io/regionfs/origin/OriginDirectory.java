@@ -1,0 +1,224 @@
+package io.regionfs.origin;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.regionfs.meta.Messages;
+import io.regionfs.model.Credentials;
+import io.regionfs.model.Errno;
+import io.regionfs.posix.ActingUser;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import io.regionfs.posix.SystemCallException;
+import io.regionfs.proto.CacheRecord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads an origin with the rights of the user who added it. It opens everything for reading only,
+ * and follows no symbolic link, not even in the path of the origin itself. Nothing stays open, so
+ * the origin can be unmounted.
+ *
+ * <p>Paths are relative to the origin, and are bytes as ISO 8859-1. Any call may block for ever.
+ */
+final class OriginDirectory {
+  private static final int O_NOCTTY = 0400;
+  private static final int STEP = FilesAt.O_PATH | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
+
+  /** Does not wait if the name has become a FIFO. */
+  private static final int TO_READ = FilesAt.O_NOFOLLOW | LibC.O_NONBLOCK | O_NOCTTY;
+
+  private static final int GROUP_BITS = 070;
+  private static final String ACL = "system.posix_acl_access";
+
+  private final String top;
+  private final Credentials reader;
+
+  OriginDirectory(CacheRecord cache) {
+    this.top = bytesOf(cache.getOrigin());
+    this.reader = Messages.credentials(cache.getReader());
+  }
+
+  /**
+   * What a name is.
+   *
+   * @param mode permits nobody more than the origin does, although the cache has no ACLs
+   * @param target of a symbolic link; else empty
+   */
+  record Found(FileStat stat, int mode, String target) {}
+
+  @FunctionalInterface
+  private interface DescriptorUse<T> {
+    T with(int descriptor) throws IOException;
+  }
+
+  static String bytesOf(String text) {
+    return new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+  }
+
+  static String join(String directory, String name) {
+    return directory.isEmpty() ? name : directory + "/" + name;
+  }
+
+  static String parentOf(String path) {
+    return path.substring(0, Math.max(0, path.lastIndexOf('/')));
+  }
+
+  static String nameOf(String path) {
+    return path.substring(path.lastIndexOf('/') + 1);
+  }
+
+  static List<String> names(String path) {
+    return Arrays.stream(path.split("/", -1))
+        .filter(name -> !name.isEmpty() && !name.equals("."))
+        .toList();
+  }
+
+  /** Whether the failure says that the path leads to nothing, or through a symbolic link. */
+  static boolean isGone(IOException failure) {
+    return is(failure, Errno.ENOENT) || is(failure, Errno.ENOTDIR) || is(failure, Errno.ELOOP);
+  }
+
+  static boolean is(IOException failure, Errno errno) {
+    return failure instanceof SystemCallException call && call.errno() == errno.code();
+  }
+
+  /** The path from this host's root. */
+  String absolute(String path) {
+    return "/" + String.join("/", names(top + "/" + path));
+  }
+
+  /** The same for messages. */
+  String shown(String path) {
+    return new String(absolute(path).getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+  }
+
+  /** The origin itself. Fails unless the user may list it. */
+  Found top() throws IOException {
+    return in("", directory -> use(open(directory, "."), readable -> find(readable, ".", true)));
+  }
+
+  List<String> list(String path) throws IOException {
+    return in(path, directory -> use(open(directory, "."), FilesAt::list)).stream()
+        .map(FilesAt.Entry::name)
+        .toList();
+  }
+
+  /**
+   * Leaves out the names that are gone.
+   *
+   * @param fresh the names for which a network filesystem must not answer from its own cache
+   */
+  Map<String, Found> find(String path, List<String> names, Predicate<String> fresh)
+      throws IOException {
+    return in(
+        path,
+        directory -> {
+          Map<String, Found> all = new HashMap<>();
+          for (String name : names) {
+            try {
+              all.put(name, find(directory, name, fresh.test(name)));
+            } catch (SystemCallException e) {
+              if (!isGone(e)) {
+                throw e;
+              }
+            }
+          }
+          return all;
+        });
+  }
+
+  private static Found find(int directory, String name, boolean fresh) throws IOException {
+    FileStat stat = FilesAt.stat(directory, name, fresh);
+    if (stat.type() == FileStat.SYMLINK) {
+      return new Found(stat, 0777, FilesAt.readLink(directory, name));
+    }
+    int mode = stat.mode() & 0555;
+    // With an ACL, the group bits are its mask, and may be meant for other users than the group.
+    int beyondOthers = mode & GROUP_BITS & ~(mode << 3);
+    boolean masks = beyondOthers != 0 && FilesAt.xattr(directory, name, ACL) != null;
+    return new Found(stat, masks ? mode & ~beyondOthers : mode, "");
+  }
+
+  /** A range of a file; null if the file is not of this version, before or after it was read. */
+  @Nullable ByteString read(String path, Version version, long offset, int length)
+      throws IOException {
+    return in(
+            parentOf(path),
+            directory ->
+                use(open(directory, nameOf(path)), file -> read(file, version, offset, length)))
+        .orElse(null);
+  }
+
+  private static Optional<ByteString> read(int file, Version version, long offset, int length)
+      throws IOException {
+    // Cached attributes of a network filesystem may be older than the version.
+    if (!version.isOf(FilesAt.stat(file, "")) && !version.isOf(FilesAt.stat(file, "", true))) {
+      return Optional.empty();
+    }
+    long buffer = Memory.allocate(Math.max(1, length));
+    try {
+      long done = 0;
+      for (long got = 1; got > 0 && done < length; done += got) {
+        got = LibC.INSTANCE.pread(file, buffer + done, length - done, offset + done);
+        if (got < 0) {
+          throw FilesAt.failure();
+        }
+      }
+      if (!version.isOf(FilesAt.stat(file, "", true))) {
+        return Optional.empty();
+      }
+      if (done < length) {
+        throw new IOException("it has fewer bytes than its size says");
+      }
+      byte[] bytes = new byte[length];
+      Memory.get(buffer, bytes, 0, length);
+      return Optional.of(UnsafeByteOperations.unsafeWrap(bytes));
+    } finally {
+      Memory.free(buffer);
+    }
+  }
+
+  /** Only the owner and root may leave the access time as it is. */
+  private static int open(int directory, String name) throws SystemCallException {
+    try {
+      return FilesAt.open(directory, name, TO_READ | LibC.O_NOATIME, 0);
+    } catch (SystemCallException e) {
+      if (!is(e, Errno.EPERM)) {
+        throw e;
+      }
+      return FilesAt.open(directory, name, TO_READ, 0);
+    }
+  }
+
+  /** Uses a directory, which it reaches one name at a time. */
+  private <T> T in(String path, DescriptorUse<T> use) throws IOException {
+    List<String> names = names(top + "/" + path);
+    int root = FilesAt.openDirectory("/");
+    return use(root, opened -> ActingUser.as(reader, () -> use(descend(opened, names), use)));
+  }
+
+  private static int descend(int root, List<String> names) throws IOException {
+    int directory = FilesAt.open(root, ".", STEP, 0);
+    for (String name : names) {
+      directory = use(directory, parent -> FilesAt.open(parent, name, STEP, 0));
+    }
+    return directory;
+  }
+
+  private static <T> T use(int descriptor, DescriptorUse<T> use) throws IOException {
+    try {
+      return use.with(descriptor);
+    } finally {
+      LibC.INSTANCE.close(descriptor);
+    }
+  }
+}

@@ -1,0 +1,220 @@
+package io.regionfs.origin;
+
+import com.google.protobuf.ByteString;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Credentials;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.CacheCounts;
+import io.regionfs.proto.CacheRecord;
+import io.regionfs.proto.OriginCall;
+import io.regionfs.proto.OriginMount;
+import io.regionfs.proto.OriginRead;
+import io.regionfs.proto.OriginRecord;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.Refusal;
+import io.regionfs.rpc.RpcHandler;
+import io.regionfs.rpc.RpcResponder;
+import io.regionfs.threads.DaemonThreads;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Answers the {@link OriginCall}s of all hosts, this one included. A call names only an inode. Its
+ * path and the user come from the metadata service, so a caller cannot choose them.
+ */
+public final class OriginService implements RpcHandler, AutoCloseable {
+  /** The most bytes of one read within this process. */
+  static final int MOST_BYTES = 2 << 20;
+
+  private static final Logger LOG = LoggerFactory.getLogger(OriginService.class);
+  private static final int LOOKUP_THREADS = 8;
+  private static final Duration PROBE = Duration.ofSeconds(2);
+  private static final Duration ADDING = Duration.ofSeconds(15);
+
+  private final NodeId self;
+  private final MetadataClient cached;
+  private final MetadataClient changes;
+  private final OriginIdentity identity;
+  private final Function<InodeId, CacheCounts> counts;
+  private final BiFunction<Attributes, OriginRead, ByteString> replicas;
+  private final Map<InodeId, LocalOrigin> origins = new ConcurrentHashMap<>();
+
+  /** These threads wait for the metadata service, but never for an origin. */
+  private final ExecutorService lookups =
+      Executors.newFixedThreadPool(LOOKUP_THREADS, DaemonThreads.numbered("origin-call"));
+
+  /** As many as threads of programs wait. */
+  private final ExecutorService forPrograms =
+      Executors.newCachedThreadPool(DaemonThreads.numbered("origin-program"));
+
+  /**
+   * @param cached the node's own client
+   * @param changes speaks for no node, so that this node's kernel is recalled like any other
+   * @param nodeKey random, and the same after a restart
+   * @param counts the use of a cache at this node
+   * @param replicas reads through the cached replicas of the cluster
+   */
+  public OriginService(
+      NodeId self,
+      MetadataClient cached,
+      MetadataClient changes,
+      long nodeKey,
+      Function<InodeId, CacheCounts> counts,
+      BiFunction<Attributes, OriginRead, ByteString> replicas) {
+    this.replicas = replicas;
+    this.self = self;
+    this.cached = cached;
+    this.changes = changes;
+    this.identity = new OriginIdentity(nodeKey);
+    this.counts = counts;
+  }
+
+  /**
+   * Makes a cache of an empty directory. An import has to follow.
+   *
+   * @param origin absolute, without symbolic links
+   */
+  public void add(InodeId directory, String origin, Credentials reader) {
+    Path path = Path.of(origin);
+    if (!path.isAbsolute() || !path.normalize().equals(path)) {
+      throw new FsException(Errno.EINVAL, "the origin needs an absolute path without '..'");
+    }
+    CacheRecord.Builder cache = CacheRecord.newBuilder().setOrigin(origin).setHost(self.value());
+    cache.getReaderBuilder().setUid(reader.uid()).setGid(reader.gid()).setComplete(true);
+    cache.getReaderBuilder().addAllGroups(reader.groups());
+    FutureTask<OriginMount> mount = new FutureTask<>(() -> identity.of(cache.build()));
+    DaemonThreads.start(mount, "origin-add");
+    try {
+      OriginMount found = mount.get(ADDING.toMillis(), TimeUnit.MILLISECONDS);
+      new CacheTree(changes, directory).begin(cache.setMount(found).build());
+    } catch (ExecutionException e) {
+      Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+      throw new FsException(Errno.ENXIO, origin + ": " + cause.getMessage(), cause);
+    } catch (TimeoutException e) {
+      throw new FsException(Errno.ETIMEDOUT, origin + " does not answer", e);
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "the node is being unmounted", e);
+    }
+  }
+
+  @Override
+  @SuppressWarnings("FutureReturnValueIgnored") // a failure becomes the reply
+  public void handle(Request request, RpcResponder responder) {
+    if (request.getReadOnly() && request.getOrigin().hasRefresh()) {
+      responder.reply(Refusal.of(Errno.EROFS, "this host is a read-only host of the cluster"));
+      return;
+    }
+    CompletableFuture.completedFuture(request.getOrigin())
+        .thenComposeAsync(this::answer, lookups)
+        .exceptionally(OriginService::refusal)
+        .thenAccept(responder::reply);
+  }
+
+  private static Reply refusal(Throwable failure) {
+    Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+    if (cause instanceof FsException refused) {
+      return Refusal.of(refused.errno(), refused.detail());
+    }
+    if (cause instanceof TimeoutException || cause instanceof RejectedExecutionException) {
+      return Refusal.of(Errno.EAGAIN, "it does not answer");
+    }
+    LOG.error("A call about an origin failed", cause);
+    return Refusal.of(Errno.EIO, String.valueOf(cause));
+  }
+
+  private CompletableFuture<Reply> answer(OriginCall call) {
+    InodeId inode = new InodeId(call.getInode());
+    return switch (call.getCallCase()) {
+      case READ -> read(inode, call.getRead());
+      case REFRESH -> refresh(inode, call.getRefresh());
+      case COUNTS -> count(inode);
+      case CALL_NOT_SET -> throw new FsException(Errno.EINVAL, "unknown call about an origin");
+    };
+  }
+
+  private CompletableFuture<Reply> read(InodeId inode, OriginRead range) {
+    Attributes file = cached.attributes(inode);
+    OriginRecord place = CacheTree.placeOf(cached, inode);
+    InodeId top = new InodeId(place.getCache());
+    if (!file.hasOrigin()
+        || range.getOffset() < 0
+        || Integer.compareUnsigned(range.getLength(), MOST_BYTES) > 0
+        || range.getOffset() > file.size() - range.getLength()) {
+      throw new FsException(Errno.EINVAL, "the range is not within inode " + inode);
+    }
+    if (range.getCached()) {
+      return CompletableFuture.supplyAsync(
+          () -> Reply.newBuilder().setValue(replicas.apply(file, range)).build(), forPrograms);
+    }
+    CacheRecord cache = new CacheTree(cached, top).record();
+    LocalOrigin origin = originOf(top);
+    String path = CacheTree.text(place.getPath());
+    return origin.submit(
+        () -> Reply.newBuilder().setValue(origin.read(cache, file, path, range)).build());
+  }
+
+  private CompletableFuture<Reply> refresh(InodeId top, boolean begin) {
+    CacheRecord cache = new CacheTree(cached, top).record();
+    LocalOrigin origin = originOf(top);
+    if (!begin) {
+      return CompletableFuture.completedFuture(
+          Reply.newBuilder().setCacheImport(origin.importState()).build());
+    }
+    return origin.submit(
+        () -> {
+          origin.check(cache);
+          return Reply.newBuilder().setCacheImport(origin.beginImport(cache)).build();
+        });
+  }
+
+  private CompletableFuture<Reply> count(InodeId top) {
+    CacheRecord cache = new CacheTree(cached, top).record();
+    LocalOrigin origin = originOf(top);
+    CacheCounts.Builder own = counts.apply(top).toBuilder().setLoadedBytes(origin.loadedBytes());
+    return origin
+        .submit(
+            () -> {
+              origin.check(cache);
+              return Reply.getDefaultInstance();
+            })
+        .orTimeout(PROBE.toMillis(), TimeUnit.MILLISECONDS)
+        .exceptionally(OriginService::refusal)
+        .thenApply(
+            probe ->
+                Reply.newBuilder().setCacheCounts(own.setUnreachable(probe.getDetail())).build());
+  }
+
+  /** The threads of a cache end when they are idle, so a removed cache leaves next to nothing. */
+  private LocalOrigin originOf(InodeId top) {
+    return origins.computeIfAbsent(
+        top, key -> new LocalOrigin(new CacheTree(changes, top), identity));
+  }
+
+  @Override
+  public void close() {
+    lookups.shutdownNow();
+    forPrograms.shutdownNow();
+    origins.values().forEach(LocalOrigin::close);
+  }
+}

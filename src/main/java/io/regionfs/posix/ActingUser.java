@@ -1,0 +1,88 @@
+package io.regionfs.posix;
+
+import io.regionfs.model.Credentials;
+import java.io.IOException;
+import java.util.Set;
+
+/**
+ * Lets one thread of a root process use files with the rights of another user.
+ *
+ * <p>The C library changes the ids of all threads, so this makes the system calls itself. Only the
+ * effective ids change. That takes all effective capabilities from the thread, and the other user
+ * can neither signal nor trace it. Source: setresuid(2), capabilities(7), nptl(7).
+ */
+public final class ActingUser {
+  private static final int SETGROUPS = Architecture.choose(116, 159);
+  private static final int SETRESUID = Architecture.choose(117, 147);
+  private static final int SETRESGID = Architecture.choose(119, 149);
+  private static final int UNCHANGED = -1;
+  private static final Credentials OWN = readOwn();
+
+  private ActingUser() {}
+
+  /** Must not start threads, which would keep the rights. */
+  @FunctionalInterface
+  public interface Work<T> {
+    T run() throws IOException;
+  }
+
+  private static Credentials readOwn() {
+    int uid = LibC.INSTANCE.getuid();
+    int gid = LibC.INSTANCE.getgid();
+    Credentials own = ThreadCredentials.of(LibC.INSTANCE.gettid(), uid, gid);
+    return own == null ? Credentials.of(uid, gid) : own;
+  }
+
+  /** The user and the groups of this process. */
+  public static Credentials own() {
+    return OWN;
+  }
+
+  /** Whether this process is of that user, or of root. */
+  public static boolean canBe(Credentials user) {
+    return OWN.uid() == 0 || OWN.uid() == user.uid();
+  }
+
+  /** Does the work in this thread. EPERM if the process cannot be that user. */
+  public static <T> T as(Credentials user, Work<T> work) throws IOException {
+    if (user.uid() == OWN.uid()) {
+      return work.run();
+    }
+    if (user.uid() == UNCHANGED || user.gid() == UNCHANGED) {
+      throw new IOException("no user or group has the number " + UNCHANGED);
+    }
+    setGroups(user.groups());
+    try {
+      setEffective(SETRESGID, user.gid());
+      setEffective(SETRESUID, user.uid());
+      return work.run();
+    } finally {
+      setEffective(SETRESUID, OWN.uid());
+      setEffective(SETRESGID, OWN.gid());
+      setGroups(OWN.groups());
+    }
+  }
+
+  private static void setEffective(int call, int id) throws SystemCallException {
+    if (LibC.INSTANCE.syscall(call, UNCHANGED, Integer.toUnsignedLong(id), UNCHANGED, 0, 0, 0)
+        < 0) {
+      throw FilesAt.failure();
+    }
+  }
+
+  private static void setGroups(Set<Integer> groups) throws SystemCallException {
+    long list = Memory.allocate((groups.size() + 1L) * Integer.BYTES);
+    try {
+      long at = list;
+      for (int group : groups) {
+        Memory.putInt(at, group);
+        at += Integer.BYTES;
+      }
+      if (LibC.INSTANCE.syscall(SETGROUPS, groups.size(), list, 0, 0, 0, 0) < 0) {
+        throw FilesAt.failure();
+      }
+    } finally {
+      Memory.free(list);
+    }
+  }
+}

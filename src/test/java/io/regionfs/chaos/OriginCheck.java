@@ -1,0 +1,80 @@
+package io.regionfs.chaos;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/**
+ * A file of a cache is read in one version that its origin has had, and no host goes back to an
+ * older one. The loss of a host is never EIO. After a refresh, the cache has the last versions.
+ */
+final class OriginCheck implements Check {
+  /** As in origin.py. */
+  private static final List<Integer> LINES = List.of(1000, 300_000);
+
+  /** Makes an origin with version 0 of all files. */
+  static void fill(Path origin, int hosts) throws IOException {
+    Files.createDirectory(origin);
+    for (int host = 1; host <= hosts; host++) {
+      for (int kind = 0; kind < LINES.size(); kind++) {
+        String name = host + "-" + kind;
+        Files.writeString(origin.resolve(name), (line(name, 0) + "\n").repeat(LINES.get(kind)));
+      }
+    }
+  }
+
+  private static String line(String name, long version) {
+    return "%s %09d".formatted(name, version);
+  }
+
+  @Override
+  public List<String> findings(List<Call> calls) {
+    List<String> findings = new ArrayList<>();
+    Set<String> written =
+        calls.stream()
+            .filter(call -> call.is("replace"))
+            .map(call -> call.request().get(1) + " " + call.request().get(2))
+            .collect(Collectors.toSet());
+    Map<String, Long> seen = new HashMap<>();
+    for (Call call : calls) {
+      String name = call.request().get(1);
+      if (call.answer().contains("EIO")) {
+        findings.add("the file was not loaded again: " + call);
+      } else if (call.is("read") && call.isDone()) {
+        String version = call.answer().get(0);
+        if (!version.equals("0") && !written.contains(name + " " + version)) {
+          findings.add("no version of the origin: " + call);
+        } else if (seen.merge(call.host() + " " + name, Long.valueOf(version), Math::max)
+            > Long.parseLong(version)) {
+          findings.add("an older version than before: " + call);
+        }
+      }
+    }
+    return findings;
+  }
+
+  @Override
+  public List<String> findings(List<Call> calls, byte[] left) {
+    List<String> findings = findings(calls);
+    List<String> lines = new String(left, StandardCharsets.UTF_8).lines().toList();
+    Map<String, Call> last = new TreeMap<>();
+    calls.stream()
+        .filter(call -> call.is("replace"))
+        .forEach(call -> last.put(call.request().get(1), call));
+    last.forEach(
+        (name, call) -> {
+          if (call.isDone() && !lines.contains(line(name, call.argument(2)))) {
+            findings.add("not taken over by a refresh: " + call);
+          }
+        });
+    return findings;
+  }
+}

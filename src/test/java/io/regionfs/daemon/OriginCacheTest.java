@@ -1,0 +1,198 @@
+package io.regionfs.daemon;
+
+import static io.regionfs.daemon.ModelFile.CALLER;
+import static io.regionfs.daemon.ModelFile.O_RDWR;
+import static io.regionfs.daemon.SealedCluster.MIB;
+import static io.regionfs.daemon.SealedCluster.assertFails;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.admin.CacheMessages;
+import io.regionfs.daemon.InProcessCluster.Host;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Errno;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Caches of other directories, on three hosts without mounts. */
+@SuppressWarnings("NullAway.Init") // set before each test
+class OriginCacheTest {
+  private static final int HOST_BYTES = 8 * MIB;
+
+  @TempDir private Path here;
+  private SealedCluster hosts;
+  private Path origin;
+  private Host first;
+  private Host second;
+  private Host third;
+
+  @BeforeEach
+  void start() throws Exception {
+    origin = Files.createDirectory(here.toRealPath().resolve("origin"));
+    hosts = new SealedCluster();
+    hosts.addHosts(here, 3, HOST_BYTES);
+    first = hosts.host(0);
+    second = hosts.host(1);
+    third = hosts.host(2);
+    for (Host host : hosts.cluster.running()) { // all choose the same keepers from now on
+      hosts.cluster.eventually(
+          () ->
+              assertThat(host.metadata().recentNodes())
+                  .hasSize(3)
+                  .allMatch(node -> node.capacityBytes() == HOST_BYTES));
+    }
+  }
+
+  @AfterEach
+  void end() {
+    hosts.close();
+  }
+
+  private TestCache add() throws InterruptedException {
+    TestCache cache = new TestCache(first, origin);
+    assertThat(cache.refresh(first).failed()).isZero();
+    return cache;
+  }
+
+  @Test
+  void theTreeIsReadOnlyAndEachFileIsLoadedOnce() throws Exception {
+    byte[] large = TestCache.write(origin.resolve("d/large"), 5 * MIB + 1, 1);
+    byte[] small = TestCache.write(origin.resolve("small"), 100, 2);
+    Files.createFile(origin.resolve("empty"));
+    Files.createSymbolicLink(origin.resolve("d/inside"), origin.resolve("small"));
+    Files.createSymbolicLink(origin.resolve("outside"), here);
+    TestCache cache = new TestCache(first, origin);
+    assertThat(cache.listed(second).state()).isEqualTo("incomplete");
+    assertThat(cache.refresh(second).remarks()).singleElement().asString().contains("outside");
+    assertThat(cache.listed(second).loadedBytes()).isZero();
+
+    hosts.cluster.running().parallelStream()
+        .forEach(host -> assertThat(cache.read(host, "d/large")).isEqualTo(large));
+    assertThat(cache.read(second, "small")).isEqualTo(small);
+    assertThat(cache.read(third, "small")).isEqualTo(small);
+    CacheMessages.Cache listed = cache.listed(third);
+    assertThat(listed.loadedBytes()).isEqualTo(large.length + small.length);
+    assertThat(List.of(listed.hits(), listed.misses())).containsExactly(3L, 2L);
+    assertThat(cache.read(third, "empty")).isEmpty();
+    assertThat(third.files().readLink(cache.inode(third, "d/inside")))
+        .asString(UTF_8)
+        .isEqualTo("../small");
+
+    InodeId file = cache.inode(second, "small");
+    Name name = Name.of("small");
+    io.regionfs.fs.FileSystem files = second.files();
+    assertFails(Errno.EROFS, () -> files.open(file, O_RDWR, CALLER).close());
+    assertFails(Errno.EROFS, () -> files.unlink(cache.top, name));
+    assertFails(Errno.EROFS, () -> files.makeFile(cache.top, Name.of("new"), 0644, CALLER));
+    assertFails(Errno.EROFS, () -> files.link(file, InodeId.ROOT, name));
+    assertFails(Errno.EROFS, () -> files.rename(cache.top, name, InodeId.ROOT, name, 0));
+    assertFails(Errno.EROFS, () -> SealedCluster.seal(second, cache.top));
+    for (String forged : List.of("cache", "origin")) {
+      assertFails(Errno.EPERM, () -> SealedCluster.set(second, InodeId.ROOT, forged, "x"));
+    }
+
+    assertThat(third.caches().remove(new CacheMessages.Remove(cache.top.value())).finished())
+        .isTrue();
+    assertThat(first.caches().list().caches()).isEmpty();
+    first.files().rmdir(InodeId.ROOT, Name.of("cache"));
+    assertThat(origin.resolve("small")).hasBinaryContent(small);
+  }
+
+  @Test
+  void aRefreshTakesOverOnlyWhatHasChanged() throws Exception {
+    for (String name : List.of("same", "changed", "gone", "tree/a/b", "file")) {
+      TestCache.write(origin.resolve(name), 10, 1);
+    }
+    TestCache cache = add();
+    InodeId same = cache.inode(second, "same");
+    byte[] old = cache.read(second, "changed");
+
+    try (OpenFile open = cache.open(second, "changed")) {
+      byte[] changed = TestCache.write(origin.resolve("changed"), 10, 2);
+      Files.delete(origin.resolve("gone"));
+      Files.move(origin.resolve("tree"), here.resolve("tree"));
+      Files.move(origin.resolve("file"), origin.resolve("tree"));
+      Files.move(here.resolve("tree"), origin.resolve("file"));
+      assertThat(cache.refresh(third).files()).isEqualTo(4);
+
+      assertThat(TestCache.read(second, open)).isEqualTo(old);
+      assertThat(cache.read(second, "changed")).isEqualTo(changed);
+    }
+    assertThat(cache.inode(second, "same")).isEqualTo(same);
+    assertFails(Errno.ENOENT, () -> cache.inode(second, "gone"));
+    assertThat(cache.read(second, "tree")).isEqualTo(old);
+    assertThat(cache.read(second, "file/a/b")).isEqualTo(old);
+    CacheMessages.Import again = cache.refresh(first);
+    assertThat(again.added() + again.replaced() + again.removed()).isZero();
+  }
+
+  @Test
+  void aFileThatNoHostHasRoomForIsNeverAMixture() throws Exception {
+    byte[] old = TestCache.write(origin.resolve("huge"), HOST_BYTES + MIB, 1);
+    TestCache cache = add();
+    try (OpenFile open = cache.open(second, "huge")) {
+      assertThat(TestCache.read(second, open)).isEqualTo(old);
+      byte[] changed = TestCache.write(origin.resolve("huge"), old.length, 2);
+
+      assertThat(cache.read(third, "huge")).as("without a refresh").isEqualTo(changed);
+      assertFails(Errno.ESTALE, () -> TestCache.read(second, open));
+    }
+  }
+
+  @Test
+  void anOriginThatIsGoneIsNamedAndItsCacheStays() throws Exception {
+    byte[] loaded = TestCache.write(origin.resolve("loaded"), 10, 1);
+    byte[] other = TestCache.write(origin.resolve("other"), 10, 2);
+    TestCache cache = add();
+    assertThat(cache.read(second, "loaded")).isEqualTo(loaded);
+
+    Files.move(origin, here.resolve("away"));
+    assertThat(cache.read(third, "loaded")).isEqualTo(loaded);
+    assertThatThrownBy(() -> cache.read(third, "other"))
+        .hasMessageStartingWith("ENXIO: no host can read the origin " + origin);
+    assertThatThrownBy(() -> cache.refresh(third)).hasMessageContaining(origin.toString());
+    assertThat(cache.listed(third).state()).isEqualTo("unreachable");
+
+    Files.move(here.resolve("away"), origin);
+    assertThat(cache.read(third, "other")).isEqualTo(other);
+  }
+
+  @Test
+  void halfOfALoopOverMoreThanThePoolAreHits() throws Exception {
+    int size = 128 << 10;
+    List<String> names = new ArrayList<>();
+    for (int i = 0; i < 3 * HOST_BYTES / size * 3 / 2; i++) {
+      names.add("f" + i);
+      TestCache.write(origin.resolve("f" + i), size, i);
+    }
+    TestCache.write(origin.resolve("later"), 2 * MIB, 0);
+    TestCache cache = add();
+    long loaded = 0;
+    for (int epoch = 0; epoch < 5; epoch++) {
+      if (epoch > 2) {
+        Collections.shuffle(names, new Random(epoch));
+      }
+      names.forEach(name -> assertThat(cache.read(second, name).length).isEqualTo(size));
+      long before = loaded;
+      loaded = cache.listed(first).loadedBytes();
+      if (epoch > 0) {
+        assertThat((loaded - before) / size).as("misses").isLessThan(names.size() / 2);
+      }
+    }
+    for (Host host : hosts.cluster.running()) {
+      assertThat(cache.read(host, "later").length).isEqualTo(2 * MIB);
+    }
+    assertThat(cache.listed(first).loadedBytes() - loaded).as("a new file").isEqualTo(2 * MIB);
+  }
+}

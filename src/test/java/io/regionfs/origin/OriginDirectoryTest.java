@@ -1,0 +1,113 @@
+package io.regionfs.origin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import com.google.protobuf.ByteString;
+import io.regionfs.posix.ActingUser;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.proto.CacheRecord;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Arrays;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class OriginDirectoryTest {
+  private static final int USER = 54_321;
+  private static final int GROUP = 54_322;
+
+  @TempDir private Path here;
+
+  @SuppressWarnings("NullAway.Init") // set before each test
+  OriginDirectoryTest() {}
+
+  private CacheRecord cache(Path origin, int uid, int... groups) {
+    CacheRecord.Builder cache = CacheRecord.newBuilder().setOrigin(origin.toString());
+    cache.getReaderBuilder().setUid(uid).setGid(uid);
+    Arrays.stream(groups).forEach(cache.getReaderBuilder()::addGroups);
+    return cache.build();
+  }
+
+  private CacheRecord own(Path origin) {
+    return cache(origin, ActingUser.own().uid());
+  }
+
+  private static Version version(Path file) throws IOException {
+    return Version.of(FilesAt.stat(file.toString()));
+  }
+
+  private static Path mode(Path path, String permissions) throws IOException {
+    return Files.setPosixFilePermissions(path, PosixFilePermissions.fromString(permissions));
+  }
+
+  @Test
+  void aRewriteWithTheOldSizeAndTimeIsAnotherVersion() throws Exception {
+    Path file = Files.writeString(here.resolve("a"), "first");
+    Version first = version(file);
+    FileTime time = Files.getLastModifiedTime(file);
+    OriginDirectory origin = new OriginDirectory(own(here));
+    assertThat(origin.read("a", first, 1, 3)).isEqualTo(ByteString.copyFromUtf8("irs"));
+
+    do { // until the clock of the kernel has ticked
+      Files.setLastModifiedTime(Files.writeString(file, "other"), time);
+    } while (version(file).ctime() == first.ctime());
+    assertThat(origin.read("a", first, 0, 5)).isNull();
+  }
+
+  @Test
+  void noLinkIsFollowed() throws Exception {
+    Path top = Files.createDirectory(here.resolve("top"));
+    Path outside = Files.createDirectory(here.resolve("outside"));
+    Version version = version(Files.writeString(outside.resolve("a"), "private"));
+    Files.createSymbolicLink(top.resolve("directory"), outside);
+    Files.createSymbolicLink(top.resolve("file"), outside.resolve("a"));
+
+    assertGone(() -> new OriginDirectory(own(top)).read("directory/a", version, 0, 7));
+    assertGone(() -> new OriginDirectory(own(top)).read("file", version, 0, 7));
+    assertGone(() -> new OriginDirectory(own(top.resolve("directory"))).read("a", version, 0, 7));
+  }
+
+  private static void assertGone(ThrowingCallable read) {
+    assertThatThrownBy(read)
+        .isInstanceOfSatisfying(
+            IOException.class, e -> assertThat(OriginDirectory.isGone(e)).isTrue());
+  }
+
+  @Test
+  void rootReadsWithTheRightsOfTheUserAndItsGroups() throws Exception {
+    assumeThat(ActingUser.own().uid()).as("only root can act as another user").isZero();
+    mode(here, "rwxr-xr-x");
+    Path file = mode(Files.writeString(here.resolve("a"), "group"), "rw-r-----");
+    Files.setAttribute(file, "unix:gid", GROUP);
+    Version version = version(file);
+
+    assertThatThrownBy(() -> new OriginDirectory(cache(here, USER)).read("a", version, 0, 5))
+        .hasMessage("Permission denied");
+    assertThat(new OriginDirectory(cache(here, USER, GROUP)).read("a", version, 0, 5)).isNotNull();
+    assertThat(Files.readString(mode(file, "---------"))).as("root again").isEqualTo("group");
+  }
+
+  @Test
+  void anotherDirectoryOrUserIsNotTheOrigin() throws Exception {
+    Path top = Files.createDirectory(here.resolve("top"));
+    OriginIdentity adder = new OriginIdentity(1);
+    OriginIdentity other = new OriginIdentity(2);
+    CacheRecord cache = own(top).toBuilder().setMount(adder.of(own(top))).build();
+    adder.check(cache);
+
+    CacheRecord.Builder changed = cache.toBuilder();
+    changed.getReaderBuilder().addGroups(GROUP);
+    assertThatThrownBy(() -> adder.check(changed.build())).hasMessageContaining("another");
+
+    Files.move(top, here.resolve("old"));
+    Files.createDirectory(top);
+    adder.check(cache);
+    assertThatThrownBy(() -> other.check(cache)).hasMessageContaining("another directory");
+  }
+}
