@@ -111,11 +111,13 @@ static void *run(void *argument) {
   char *mapping = NULL, *buffer = aligned_alloc(PAGE, block);
   struct stat stat;
   int file = open(path, open_flags);
+  int sealed = file < 0 && errno == EPERM;
+  if (sealed) file = open(path, open_flags & ~O_ACCMODE);
   if (file < 0 || !buffer || fstat(file, &stat)) fail("open", path);
   size_t size = (size_t)stat.st_size, blocks = size / block;
   memset(buffer, 1, block);
   if (is_mapped(operation)) {
-    mapping = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    mapping = mmap(NULL, size, sealed ? PROT_READ : PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
     if (mapping == MAP_FAILED) fail("map", path);
     if (operation == FAULT && madvise(mapping, size, MADV_RANDOM)) fail("advise", path);
     if (operation == FAULT || operation == SCAN) be_cold(file, mapping, size, path);

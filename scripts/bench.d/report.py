@@ -132,6 +132,22 @@ def pool():
         "alone_MB_per_s": moved("read"), "move_MB_per_s": moved("move_beside_reader")}
 
 
+def sealed():
+    def median(readers, key):
+        return median_of(lambda r: loaded(f"sealed.{readers}.{r}")[key])
+
+    figures["sealed_8_hosts"] = {
+        "ratio": median("all", "seconds") / median("one", "seconds"), "at_most": 1.5, "seconds": median("all", "seconds"),
+        "one_host_seconds": median("one", "seconds")}
+    figures["sealed_home_sends"] = {"ratio": median("all", "sent"), "at_most": 2, "to_one_host": median("one", "sent")}
+    for operation in ("read", "load"):
+        for block in ("4k", "1m"):
+            measured = loaded(f"sealed.{operation}_{block}")
+            figures[f"sealed_{operation}_{block}"] = {
+                "ratio": measured["ratio"], "at_least": 0.95, "per_s": measured["per_s"],
+                "tmpfs_per_s": measured["baseline_per_s"]}
+
+
 def evict(limit):
     def median(key):
         return median_of(lambda r: loaded(f"evict.{limit}.{r}")[key])
@@ -420,6 +436,8 @@ if there("sizes"):
         figures[f"sizes_{name}"] = {"ratio": measured.pop("ratio"), "at_least": 0.8, **measured}
 if os.path.exists(path("pool.done")):
     pool()
+if os.path.exists(path("sealed.done")):
+    sealed()
 if os.path.exists(path("evict.done")):
     evict("pool")
     evict("quota")

@@ -164,6 +164,9 @@ final class Round {
       OriginCheck.fill(crew.origin(), cluster.hosts());
       report.unlessDone(commands.regionfs(1, "cache", "add", crew.origin(), job.in(top(1))));
     }
+    if (job.work() == Work.SEALED) {
+      set(file, "sealed", "1");
+    }
     if (job.work() == Work.FILL) {
       limit(job.in(top(1)), QuotaCheck.MOST_PAGES * QuotaCheck.PAGE_BYTES, QuotaCheck.MOST_FILES);
     }

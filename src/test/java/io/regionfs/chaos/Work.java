@@ -1,5 +1,6 @@
 package io.regionfs.chaos;
 
+import java.util.EnumSet;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -15,6 +16,7 @@ enum Work {
   UNHELD("words stored in a mapping without a descriptor, and read"),
   ATOMIC("atomic additions to a region"),
   ORIGIN("reads of a cache whose origin changes"),
+  SEALED("sealed files published and read"),
   CACHED("reads and changes of files that hosts cache"),
   FILL("files made and removed at the limit of a quota"),
   EVICT("files made, read and moved out in a full directory that evicts"),
@@ -42,6 +44,7 @@ enum Work {
       case NAMES -> new NameCheck();
       case REGISTERS -> new RegisterCheck();
       case COUNTER, MAPPED, ATOMIC -> new CounterCheck();
+      case SEALED -> new SealedCheck();
       case CACHED -> new CachedCheck();
       case ORIGIN -> new OriginCheck();
       case FILL -> new QuotaCheck();
@@ -52,18 +55,12 @@ enum Work {
 
   /** Whether its programs use a directory and not a file. */
   boolean usesDirectory() {
-    return this == NAMES
-        || this == REGISTERS
-        || this == CACHED
-        || this == FILL
-        || this == EVICT
-        || this == ORIGIN
-        || this == SMALL;
+    return EnumSet.of(NAMES, REGISTERS, ORIGIN, SEALED, CACHED, FILL, EVICT, SMALL).contains(this);
   }
 
   /** The program that does it through a mount. */
   String script() {
-    return "chaos.d/" + (this == CACHED || this == ORIGIN ? word() : "worker") + ".py";
+    return "chaos.d/" + (EnumSet.of(ORIGIN, SEALED, CACHED).contains(this) ? word() : "worker") + ".py";
   }
 
   /** Whether programs do it through mounts. */
@@ -79,7 +76,7 @@ enum Work {
   /** Prints what {@link #check} compares with what the programs were told. */
   List<String> command(Path path) {
     return switch (this) {
-      case NAMES, CACHED -> List.of("ls", path.toString());
+      case NAMES, SEALED, CACHED -> List.of("ls", path.toString());
       case REGISTERS ->
           List.of("sh", "-c", "find \"$0\" -type l -printf '%P %l\\n' | sort", path.toString());
       case FILL, EVICT ->

@@ -1,0 +1,109 @@
+"""A program of scripts/chaos: replaces its sealed file now and then, and reads those of all hosts.
+
+usage: sealed.py KIND DIRECTORY HOST HOSTS SEED PAUSE
+
+The arguments and the ledger are those of worker.py. The files are replaced so often that some host is always fetching one. A file's
+inode number and size decide its bytes. The answer of a call is 'wrong' and the reason, if what it has found cannot be. The calls are
+  publish NAME   a new file gets the name, after its directory has sealed it
+  read NAME      some bytes or all, by pread or through a mapping
+  change NAME    tries to open the file for writing
+"""
+
+import contextlib
+import errno
+import mmap
+import os
+import random
+import select
+import struct
+import sys
+import time
+from collections.abc import Callable
+
+SEALED = "user.regionfs.sealed"
+# One that comes with a call, and one of three pieces.
+SIZES = (100_000, 4_300_000)
+# No divisor of a piece, so a piece at another offset differs.
+PERIOD = 4099
+QUIET_SECONDS = (1.0, 5.0)
+
+kind, top = sys.argv[1:3]
+host, hosts, pause = int(sys.argv[3]), int(sys.argv[4]), float(sys.argv[6])
+directory = os.path.join(top, kind)
+random.seed(f"{sys.argv[5]} {kind} {top} {host}")
+
+
+def say(*words: object) -> None:
+    os.write(1, (" ".join(str(word) for word in words) + "\n").encode())
+
+
+def call(action: Callable[[str], str], name: str) -> None:
+    say("begin", time.monotonic_ns(), action.__name__, name)
+    try:
+        answer = action(os.path.join(directory, name))
+    except OSError as error:
+        say("end", time.monotonic_ns(), "unknown", errno.errorcode.get(error.errno or 0, error.errno))
+    else:
+        say("end", time.monotonic_ns(), "done", answer)
+
+
+def content(inode: int, size: int) -> bytes:
+    period = random.Random(struct.pack("<QQ", inode, size)).randbytes(PERIOD)
+    return (period * (size // PERIOD + 1))[:size]
+
+
+def publish(path: str) -> str:
+    new = path + ".new"
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(new)
+    with open(new, "xb") as file:
+        file.write(content(os.fstat(file.fileno()).st_ino, random.choice(SIZES)))
+    for _ in range(100):
+        if os.getxattr(new, SEALED) == b"1":
+            os.rename(new, path)
+            return "sealed"
+        time.sleep(0.02)
+    raise OSError(errno.EAGAIN, "the close has not arrived")
+
+
+def load(fd: int, offset: int, length: int) -> bytes:
+    """The kernel copies, so a page that cannot be read is EFAULT and not SIGBUS."""
+    with mmap.mmap(fd, 0, prot=mmap.PROT_READ) as mapping, memoryview(mapping) as pages:
+        with pages[offset:offset + length] as wanted:
+            return os.pread(scratch, os.pwrite(scratch, wanted, 0), 0)
+
+
+def read(path: str) -> str:
+    with open(path, "rb", buffering=0) as file:
+        stat = os.fstat(file.fileno())
+        if stat.st_size not in SIZES:
+            return f"wrong size {stat.st_size} of file {stat.st_ino}"
+        offset = random.choice((0, random.randrange(stat.st_size)))
+        length = random.choice((1, PERIOD, stat.st_size))
+        found = load(file.fileno(), offset, length) if random.random() < 0.3 else os.pread(file.fileno(), length, offset)
+    # An error after the first bytes makes a call short.
+    if not found or not content(stat.st_ino, stat.st_size)[offset:].startswith(found):
+        return f"wrong bytes among {len(found)} at {offset} of file {stat.st_ino}"
+    return "right"
+
+
+def change(path: str) -> str:
+    try:
+        os.close(os.open(path, os.O_WRONLY))
+    except PermissionError:
+        return "refused"
+    return "wrong permission to write"
+
+
+def main() -> None:
+    due = 0.0
+    while not select.select([0], [], [], random.uniform(0.1 * pause, pause))[0]:
+        if time.monotonic() > due:
+            call(publish, str(host))
+            due = time.monotonic() + random.uniform(*QUIET_SECONDS)
+        call(change if random.random() < 0.1 else read, str(random.randint(1, hosts)))
+    os._exit(0)  # not waiting for files whose home is away
+
+
+scratch = os.memfd_create("loaded")
+main()
