@@ -2,8 +2,9 @@
 
 usage: sealed.py KIND DIRECTORY HOST HOSTS SEED PAUSE
 
-The arguments and the ledger are those of worker.py. The files are replaced so often that some host is always fetching one. A file's
-inode number and size decide its bytes. The answer of a call is 'wrong' and the reason, if what it has found cannot be. The calls are
+The arguments and the ledger are those of worker.py. The files are replaced so often that some host is always fetching one.
+A file's inode number and size decide its bytes. The answer of a call is 'wrong' and the reason, if what it has found cannot be.
+The calls are
   publish NAME   a new file gets the name, after its directory has sealed it
   read NAME      some bytes or all, by pread or through a mapping
   change NAME    tries to open the file for writing

@@ -3,6 +3,7 @@ package io.regionfs.cache;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.CacheOutcome;
 import io.regionfs.proto.CacheReply;
@@ -58,7 +59,14 @@ public final class CacheCalls {
             () -> reply.addAllHolders(files.origins().load(call.getLoad())).build(),
             files.demanded());
       }
-      case JOIN -> reply.addAllHolders(files.peers().tracker().join(call.getJoin()));
+      case JOIN -> {
+        if (call.getJoin().getNumber() != 0) {
+          audit.departures().watchedBy(new NodeId(call.getJoin().getNode()));
+        }
+        reply.addAllHolders(files.peers().tracker().join(call.getJoin()));
+      }
+      case WATCH -> audit.departures().watchedBy(new NodeId(call.getWatch()));
+      case LEAVE -> audit.departures().left(new NodeId(call.getLeave()));
       case ANNOUNCE -> call.getAnnounce().getReplicasList().forEach(files.peers().tracker()::note);
       case EVICT ->
           call.getEvict().getInodesList().forEach(inode -> reply.addOutcomes(evict(inode)));

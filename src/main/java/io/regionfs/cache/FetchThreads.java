@@ -71,7 +71,7 @@ final class FetchThreads implements AutoCloseable {
   }
 
   /** For pieces that somebody waits for. */
-  Executor demanded() {
+  ExecutorService demanded() {
     return demanded;
   }
 

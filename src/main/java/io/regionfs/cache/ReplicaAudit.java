@@ -58,6 +58,7 @@ final class ReplicaAudit implements AutoCloseable {
   private final CachedReplicas cached;
   private final SealedFiles files;
   private final Peers peers;
+  private final Departures departures;
   private final Restores restores;
   private final AtomicBoolean urgent = new AtomicBoolean();
   private final ExecutorService workers = FetchThreads.pool(THREADS, "cache-restore");
@@ -77,7 +78,8 @@ final class ReplicaAudit implements AutoCloseable {
     this.cached = host.memory().cached();
     this.files = files;
     this.peers = files.peers();
-    this.restores = new Restores(host, peers);
+    this.departures = new Departures(peers);
+    this.restores = new Restores(host, peers, departures);
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // the tasks report their own failures
@@ -86,6 +88,15 @@ final class ReplicaAudit implements AutoCloseable {
       timers.scheduleWithFixedDelay(
           () -> logged(task), TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
+  }
+
+  Departures departures() {
+    return departures;
+  }
+
+  /** See {@link Departures#leave}. */
+  void leave() {
+    departures.leave(files.demanded());
   }
 
   private static void logged(Runnable task) {
@@ -108,6 +119,9 @@ final class ReplicaAudit implements AutoCloseable {
             .map(ClusterNode::id)
             .collect(Collectors.toSet());
     if (!now.equals(living)) {
+      if (!living.isEmpty()) {
+        now.stream().filter(host -> !living.contains(host)).forEach(departures::joined);
+      }
       living = now;
       cached.all().forEach(replica -> holdUnless(now::contains, replica));
       urgent.set(true);
@@ -137,6 +151,7 @@ final class ReplicaAudit implements AutoCloseable {
       return false;
     }
     replica.setLastCopy(true);
+    restores.demand(replica);
     urgent.set(true);
     return !replica.isEvicted();
   }
@@ -161,6 +176,7 @@ final class ReplicaAudit implements AutoCloseable {
     peers.announce(replicas.stream().filter(CachedReplica::isWhole).toList());
     Set<CachedReplica> lost = ConcurrentHashMap.newKeySet();
     forEach(suspects(replicas), replica -> examine(replica, lost));
+    lost.removeIf(restores::awaitsHosts);
     forEach(restores.leftToThisHost(lost), restores::restore);
   }
 
@@ -177,6 +193,7 @@ final class ReplicaAudit implements AutoCloseable {
         }
       }
     }
+    peers.living().stream().filter(byPrimary::containsKey).forEach(departures::watch);
     byPrimary.forEach(
         (host, inodes) ->
             peers.inBatches(

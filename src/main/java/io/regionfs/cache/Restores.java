@@ -44,19 +44,27 @@ final class Restores {
   private final Replicator replicator;
   private final Regions regions;
   private final Peers peers;
+  private final Departures departures;
   private final Object large = new Object();
 
   /** This host tries these again, but nobody should wait for that. */
-  private final Set<CachedReplica> failed =
-      Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+  private final Set<CachedReplica> failed = weakSet();
 
-  Restores(SealedFiles.Host host, Peers peers) {
+  /** Somebody waits for these files. */
+  private final Set<CachedReplica> demanded = weakSet();
+
+  Restores(SealedFiles.Host host, Peers peers, Departures departures) {
+    this.departures = departures;
     this.self = host.self();
     this.metadata = host.metadata();
     this.memory = host.memory();
     this.replicator = host.replicator();
     this.regions = host.regions();
     this.peers = peers;
+  }
+
+  private static Set<CachedReplica> weakSet() {
+    return Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
   }
 
   /** Those of the files of which a host has no bytes. All of them if it has ended. */
@@ -87,6 +95,22 @@ final class Restores {
       }
     }
     return null;
+  }
+
+  void demand(CachedReplica replica) {
+    demanded.add(replica);
+  }
+
+  /** Whether a lost file is left to its hosts, which were only unmounted. Its replicas serve it. */
+  boolean awaitsHosts(CachedReplica replica) {
+    List<ReplicaSet> away =
+        replica.file().layout().parts().stream()
+            .filter(part -> part.upToDate().stream().noneMatch(metadata::isAlive))
+            .toList();
+    return !demanded.remove(replica)
+        && !away.isEmpty()
+        && away.stream()
+            .allMatch(part -> part.upToDate().stream().anyMatch(departures::isExpectedBack));
   }
 
   boolean hasFailed(CachedReplica replica) {

@@ -23,7 +23,7 @@ import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -88,7 +88,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   }
 
   /** For work that somebody waits for. */
-  Executor demanded() {
+  ExecutorService demanded() {
     return threads.demanded();
   }
 
@@ -109,7 +109,14 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   /** Whether this host has a region with all of the file, which programs use as they would one. */
   boolean needsNoReplica(Attributes file) {
     LentRegion region = isOnlyPrimary(file) ? memory.findOrNull(file.inode()) : null;
-    return region != null && region.mayPassThrough();
+    try {
+      return region != null && region.mayPassThrough();
+    } catch (FsException e) {
+      if (e.errno() == Errno.EINTR) {
+        throw e;
+      }
+      return true; // the service does not say whether a quota limits the file: the region will do
+    }
   }
 
   boolean isOnlyPrimary(Attributes file) {
@@ -170,6 +177,11 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     return cause instanceof FsException e && e.errno() != Errno.EINTR
         ? new FsException(e.errno(), e.detail(), e)
         : new FsException(Errno.EIO, "the fetch has ended: " + cause, thrown);
+  }
+
+  /** Tells the hosts that cache this host's files that it ends in order, before its lease does. */
+  public void leave() {
+    audit.leave();
   }
 
   @Override

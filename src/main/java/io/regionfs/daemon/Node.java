@@ -189,6 +189,7 @@ public final class Node implements ServingProcess {
     MetadataClient impatient = transports.metadata("status", replicas, STATUS_PATIENCE);
     Home home = openHome(session, impatient, ports, directory, state);
     lifetimes.add("membership", session);
+    lifetimes.add("farewell", home.sealed::leave);
     RegionFileSystem fileSystem = openFiles(session, home, directory);
     CacheControl caches = openCaches(session, home, replicas, state);
     core = new Core(session, ports, home.lent, home.remote, fileSystem, caches);
@@ -281,7 +282,7 @@ public final class Node implements ServingProcess {
       Regions regions,
       AllowanceService quotas,
       OriginClient origins,
-      OriginFiles originFiles) {}
+      SealedFiles sealed) {}
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private Home openHome(
@@ -361,8 +362,7 @@ public final class Node implements ServingProcess {
     dispatcher.connectHome(home);
     replicator.recover();
 
-    return new Home(
-        lent, replicator, backups, home, remote, regions, quotas, origins, sealed.origins());
+    return new Home(lent, replicator, backups, home, remote, regions, quotas, origins, sealed);
   }
 
   /** Lets this host read origins for the cluster, unless it is a read-only host. */
@@ -371,7 +371,7 @@ public final class Node implements ServingProcess {
     MetadataClient changes = session.transports().metadata("cache", replicas, IMPORT_PATIENCE);
     OriginService service = null;
     if (!readOnlyHost()) {
-      OriginFiles files = home.originFiles;
+      OriginFiles files = home.sealed.origins();
       service =
           lifetimes.add(
               "calls about origins",

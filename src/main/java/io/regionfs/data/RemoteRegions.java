@@ -266,6 +266,12 @@ public final class RemoteRegions implements Regions {
         > 0;
   }
 
+  /** Makes a call about cached replicas once, if the host can be reached. */
+  public void tellCache(NodeId host, CacheCall.Builder ask) {
+    HomeCall call = HomeCall.newBuilder().setCache(ask).build();
+    homes.tryOnce(host, link -> caller.once(link, call, homes.options().attempt()));
+  }
+
   /** Repeats a call about cached replicas until a host answers it. */
   public CacheReply askCache(NodeId host, CacheCall.Builder call) {
     return ask(host, HomeCall.newBuilder().setCache(call).build()).getCache();

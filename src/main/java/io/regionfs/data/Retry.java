@@ -36,6 +36,10 @@ final class Retry {
   /** How long another host may take from fencing a file to changing its layout. */
   private static final long CHANGE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+  /** How long a host may take to restore a file, after the others that it restores. */
+  private static final long RESTORE_NANOS = TimeUnit.MINUTES.toNanos(5);
+
+  private static final long RESTORE_NANOS_PER_BYTE = 10;
   private static final long WARNING_NANOS = TimeUnit.SECONDS.toNanos(5);
   private static final int FAIL_OVER_PAUSE_MILLIS = 50;
   private static final int BUSY_PAUSE_MILLIS = 8;
@@ -106,25 +110,26 @@ final class Retry {
     return now;
   }
 
-  /** A part of a sealed file is lost. Waits while a host restores it from a cached replica. */
+  /**
+   * A part of a sealed file seems lost. Returns the layout for another attempt as long as a host
+   * wants to restore the file from its cached replica. The part's own host may come back, too.
+   */
   private Layout awaitRestore(Layout known, FsException failure) {
-    while (true) {
-      boolean restoring = metadata.recentNodes().stream().anyMatch(this::restores);
-      Layout now;
-      try {
-        now = metadata.attributes(inode).layout(); // afterwards: a host that is done says no
-      } catch (FsException e) {
-        throw orInterrupt(e, failure);
-      }
-      if (!now.primaries().equals(known.primaries())) {
-        return now;
-      }
-      if (!restoring) {
+    boolean restoring = metadata.recentNodes().stream().anyMatch(this::restores);
+    Attributes file;
+    try {
+      file = metadata.attributes(inode); // afterwards: a host that is done says no
+    } catch (FsException e) {
+      throw orInterrupt(e, failure);
+    }
+    if (file.layout().primaries().equals(known.primaries())) {
+      if (!restoring || isLaterThan(RESTORE_NANOS + file.size() * RESTORE_NANOS_PER_BYTE)) {
         throw failure;
       }
       checkPatience(failure);
       pause(FAIL_OVER_PAUSE_MILLIS, failure);
     }
+    return file.layout();
   }
 
   private boolean restores(ClusterNode node) {

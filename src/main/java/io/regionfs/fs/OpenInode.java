@@ -13,6 +13,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -56,6 +57,9 @@ final class OpenInode {
   private boolean retired;
 
   private volatile boolean joinedWriters;
+
+  /** The local opens for writing of which no descriptor was closed yet. */
+  private final AtomicInteger activeWriters = new AtomicInteger();
 
   /**
    * @param policy says whether the file may be passed through to the kernel
@@ -377,9 +381,13 @@ final class OpenInode {
     return region.isSealPending();
   }
 
-  /** Whether the latest open for writing came before the close that would have sealed the file. */
+  AtomicInteger activeWriters() {
+    return activeWriters;
+  }
+
+  /** Whether the latest open for writing may have overtaken the close that seals the file. */
   boolean delaysSeal() {
-    return joinedWriters && isSealPending();
+    return joinedWriters && isSealPending() && activeWriters.get() == 1;
   }
 
   /** As {@link Attributes#hasOrigin}. Needs no lock. */

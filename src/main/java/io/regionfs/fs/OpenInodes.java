@@ -419,11 +419,22 @@ final class OpenInodes implements AutoCloseable {
     private final OpenInode inode;
     private final boolean write;
     private final AtomicBoolean released = new AtomicBoolean();
+    private final AtomicBoolean flushed = new AtomicBoolean();
     private volatile boolean mappable;
 
     private Hold(OpenInode inode, boolean write) {
       this.inode = inode;
       this.write = write;
+      if (write) {
+        inode.activeWriters().incrementAndGet();
+      }
+    }
+
+    /** A program has closed a descriptor of this open, so {@link #close} probably follows. */
+    void flushed() {
+      if (write && flushed.compareAndSet(false, true)) {
+        inode.activeWriters().decrementAndGet();
+      }
     }
 
     OpenInode inode() {
@@ -449,6 +460,7 @@ final class OpenInodes implements AutoCloseable {
       if (!released.compareAndSet(false, true)) {
         return;
       }
+      flushed();
       if (maySurvive()) {
         survivors.keep(inode);
       } else {

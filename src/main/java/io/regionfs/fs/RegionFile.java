@@ -267,6 +267,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void flush(long lockOwner) {
+    hold.flushed();
     locks.flush(lockOwner);
     if (flags.write()) {
       hold.inode().requireUsable();

@@ -1,6 +1,7 @@
 package io.regionfs.chaos;
 
 import java.util.List;
+
 /** The programs of sealed.py know the bytes of each file, and say what is wrong themselves. */
 final class SealedCheck implements Check {
   @Override

@@ -1,7 +1,7 @@
 package io.regionfs.chaos;
 
-import java.util.EnumSet;
 import java.nio.file.Path;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 
@@ -60,7 +60,9 @@ enum Work {
 
   /** The program that does it through a mount. */
   String script() {
-    return "chaos.d/" + (EnumSet.of(ORIGIN, SEALED, CACHED).contains(this) ? word() : "worker") + ".py";
+    return "chaos.d/"
+        + (EnumSet.of(ORIGIN, SEALED, CACHED).contains(this) ? word() : "worker")
+        + ".py";
   }
 
   /** Whether programs do it through mounts. */

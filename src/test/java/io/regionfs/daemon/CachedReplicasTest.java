@@ -161,6 +161,23 @@ class CachedReplicasTest {
   }
 
   @Test
+  void aHomeThatIsOnlyUnmountedKeepsItsFiles() throws Exception {
+    start(3, 8 * MIB);
+    ModelFile file = hosts.sealed(host(0), InodeId.ROOT, 3 * MIB);
+    assertThat(hosts.prefetch(host(1), file)).isEmpty();
+    host(0).stop();
+    hosts.cluster.endLease(host(0));
+    assertThat(hosts.evict(host(1), file)).contains("last copy");
+    file.check(host(1));
+    Thread.sleep(1000); // several times as long as a restore takes to begin
+
+    host(0).start();
+    hosts.cluster.eventually(() -> assertThat(hosts.evict(host(1), file)).isEmpty());
+    assertThat(hosts.layout(file).hosts()).containsExactly(host(0).id());
+    file.check(host(2));
+  }
+
+  @Test
   void aHostOfOneStripeRestoresTheOthersWhenAHostIsBackWithoutItsMemory() throws Exception {
     start(2, 8 * MIB);
     InodeId striped = hosts.directory(host(0), InodeId.ROOT);

@@ -64,6 +64,20 @@ class ClusterFileSystemTest {
   }
 
   @Test
+  void aSealedFileIsReadAndReplacedButNotWritten() throws IOException {
+    Path file = Files.writeString(one.getPath("/file"), "1");
+    Files.setAttribute(file, "user:regionfs.sealed", ByteBuffer.wrap(new byte[] {'1'}));
+    for (Path path : List.of(file, two.getPath("/file"))) {
+      assertThatThrownBy(() -> Files.writeString(path, "2"))
+          .isInstanceOf(FileSystemException.class)
+          .hasMessageContaining("the file is sealed");
+      assertThat(path).hasContent("1");
+    }
+    Files.move(Files.writeString(one.getPath("/new"), "3"), file, StandardCopyOption.ATOMIC_MOVE);
+    assertThat(two.getPath("/file")).hasContent("3");
+  }
+
+  @Test
   void whatOneHostDoesTheOtherSeesAtOnce() throws IOException {
     Path here = Files.writeString(one.getPath("/file"), "1");
     Path there = two.getPath("/file");
