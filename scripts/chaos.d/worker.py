@@ -26,6 +26,7 @@ PAGE = 4096
 BLOCKS = 32
 BLOCK_SPACING = 4 * PAGE
 MOST_NAMES = 100
+MOST_SMALL_FILES = 20
 TICK_SECONDS = 3
 # Between the words that 'unheld' stores: those of all hosts are in one page.
 WORD_SPACING = 64
@@ -417,7 +418,7 @@ def small():
     """Makes small files and removes some, in directories that only this host uses. A file repeats its name."""
     made, number = [], 0
     while True:
-        if len(made) > MOST_NAMES or (made and random.random() < 0.2):
+        if len(made) > MOST_SMALL_FILES or (made and random.random() < 0.2):
             change(("remove", made.pop(random.randrange(len(made)))), os.remove)
         else:
             number += 1

@@ -7,8 +7,10 @@ import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Export;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FileHealth;
 import io.regionfs.model.FileHealth.Bytes;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
@@ -154,14 +156,39 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
     return constant.name().toLowerCase(Locale.ROOT);
   }
 
-  /** The comparison goes on where the slowest part has stopped. */
+  /**
+   * A file that is removed meanwhile lacks nothing. One that moves is compared where it is then.
+   */
   FileMessages.Compared checkCopies(FileMessages.Compare request) {
+    InodeId inode = new InodeId(request.inode());
+    try {
+      Attributes file = metadata.attributes(inode);
+      for (Layout layout = file.layout(); !file.hasOrigin(); ) {
+        try {
+          return compare(request, layout);
+        } catch (CommandException e) {
+          Layout now = metadata.attributes(inode).layout();
+          if (now.primaries().equals(layout.primaries())) {
+            throw e;
+          }
+          layout = now;
+        }
+      }
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+    }
+    return new FileMessages.Compared(0, 0, 0);
+  }
+
+  /** The comparison goes on where the slowest part has stopped. */
+  private FileMessages.Compared compare(FileMessages.Compare request, Layout layout) {
     long inode = request.inode();
     long next = 0;
     int missing = 0;
     int different = 0;
-    Attributes file = metadata.attributes(new InodeId(inode));
-    for (ReplicaSet part : file.hasOrigin() ? List.<ReplicaSet>of() : file.layout().parts()) {
+    for (ReplicaSet part : layout.parts()) {
       ClusterNode primary = metadata.node(part.primary());
       Reply reply =
           call(primary, HomeCall.newBuilder().setInode(inode).setCheckCopies(request.on()));

@@ -101,6 +101,13 @@ class HurtPartsTest {
   }
 
   @Test
+  void checkPassesOverAFileThatIsRemovedMeanwhile() throws Exception {
+    home.files().unlink(InodeId.ROOT, Name.of("f"));
+    cluster.eventually(() -> assertThat(second.memory().regions()).isZero());
+    assertThat(cluster.differentBackups(file.inode)).isZero();
+  }
+
+  @Test
   void aRefusalOfAnotherHostNamesItsErrorOnce() {
     assertThatThrownBy(
             () ->
