@@ -50,8 +50,15 @@ SECTIONS = (
            for kind in ("read", "write") for count, programs in PROGRAMS.items()},
         **{f"far_{kind}_1m": f"sequential remote {kind}s, MB/s" for kind in ("read", "write")}},
         "A local file is used on the host that created it, a remote file on the other host."),
-    Section("sealed", "Sealed files"),
-    Section("origin", "A cache in front of a directory"),
+    Section("sealed", "Sealed files", {
+        "sealed_8_hosts": "8 hosts read one sealed file over 400 Mbit/s, time to one host",
+        "sealed_home_sends": "bytes that the home sends meanwhile, to the file's size",
+        **{f"sealed_{kind}_{block}": f"{text.format(size)} of a prefetched file, rate to tmpfs"
+           for kind, text in (("read", "`pread` of {}"), ("load", "copy {} from a mapping")) for block, size in BLOCKS.items()}}),
+    Section("origin", "A cache in front of a directory", {
+        "origin_first_epoch": "first epoch over a cached data set, rate to its origin with 5 ms latency",
+        "origin_later_epochs": "later epochs over a cached data set, rate to tmpfs",
+        "origin_loop_hits": "loop over 1.5 times the cluster's memory, bytes found in memory to all bytes"}),
     Section("evict", "Directories that make room", {
         "evict_full_pool": "write files of 1 MiB while all memory is full, rate to an empty directory",
         "evict_full_quota": "write files of 1 MiB while the quota is full, rate to an empty directory"}),
@@ -141,4 +148,5 @@ LEFT_OUT = {"far_read_to_iperf3", "far_write_to_iperf3"}
 TARGET_IS_TMPFS = {"programs_gawk_again", "programs_mapping_again"}
 
 # The README's rows. It also shows those in which a peer is ahead by most.
-HEADLINES = ("programs_sqlite", "programs_grep", "tree_untar", "far_read_1m", "home_read_4k", "sequential_read")
+HEADLINES = (
+    "sealed_8_hosts", "origin_first_epoch", "home_read_4k", "sequential_read", "programs_sqlite", "programs_grep", "tree_untar")

@@ -1,16 +1,29 @@
 package io.regionfs.cli;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.nio.file.Path;
-import java.util.List;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.api.Test;
 
 /** The commands that a new user tries first work as they are printed. */
 @SuppressWarnings("try") // an interrupt while the mounts are removed ends the test
 class FirstStepsIT {
-  @ParameterizedTest
-  @ValueSource(strings = {"README.md", "docs/getting-started.md"})
-  void theCommandsWork(String page) throws Exception {
+  @Test
+  void theReadmeStartsAClusterOverSsh() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      for (ManualScript script : ManualScript.of("README.md")) {
+        // The hosts share this machine.
+        script
+            .replacing("[01-08]", "[01-02]")
+            .replacing("50%", "1%")
+            .run(lines -> hosts.on("login", lines));
+      }
+      assertThat(hosts.traces()).isEmpty();
+    }
+  }
+
+  @Test
+  void gettingStartedMountsOnOneMachine() throws Exception {
     try (MountFixture mounts = new MountFixture()) {
       Path mount = mounts.directory.resolve("regions");
       // The state stays in the test's directory, and the node does not measure the transports.
@@ -21,12 +34,10 @@ class FirstStepsIT {
             '%s' "$@"
           }"""
               .formatted(mounts.stateOf(mount), Shell.REGIONFS);
-      for (ManualScript script : ManualScript.of(page)) {
-        List<String> lines =
-            script.lines().stream()
-                .map(line -> line.replace("/mnt/regions", mount.toString()))
-                .toList();
-        script.withLines(lines).run(mounts.shell, mounts.directory, prelude);
+      for (ManualScript script : ManualScript.of("docs/getting-started.md")) {
+        script
+            .replacing("/mnt/regions", mount.toString())
+            .run(mounts.shell, mounts.directory, prelude);
       }
     }
   }

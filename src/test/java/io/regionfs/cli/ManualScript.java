@@ -38,13 +38,27 @@ record ManualScript(String heading, List<String> lines) {
     return new ManualScript(heading, others);
   }
 
+  ManualScript replacing(String text, String replacement) {
+    return withLines(lines.stream().map(line -> line.replace(text, replacement)).toList());
+  }
+
+  /** Runs lines of bash where they find what the manual takes for granted, such as regionfs. */
+  interface Terminal {
+    Shell.Result run(String script) throws IOException, InterruptedException;
+  }
+
   /**
-   * Runs the commands in one shell, which stops at the first that fails.
+   * Runs the commands on this machine.
    *
-   * @param prelude defines what the manual takes for granted, such as the command regionfs
+   * @param prelude lines that make the shell a {@link Terminal}
    */
   void run(Shell shell, Path directory, String prelude) throws IOException, InterruptedException {
-    StringBuilder script = new StringBuilder("exec 2>&1; cd \"$0\"\n" + prelude + "\n");
+    run(script -> shell.run("bash", "-c", "cd \"$0\"\n" + prelude + "\n" + script, directory));
+  }
+
+  /** Runs the commands in one shell, which stops at the first that fails. */
+  void run(Terminal terminal) throws IOException, InterruptedException {
+    StringBuilder script = new StringBuilder("exec 2>&1; set -e -o pipefail\n");
     List<String> expected = new ArrayList<>();
     for (String line : lines) {
       if (line.startsWith(EXPECTATION)) {
@@ -54,7 +68,7 @@ record ManualScript(String heading, List<String> lines) {
         script.append(line).append('\n');
       }
     }
-    Shell.Result result = shell.run("bash", "-e", "-o", "pipefail", "-c", script, directory);
+    Shell.Result result = terminal.run(script.toString());
     assertThat(result.exit()).as("exit code of '%s': %s", heading, result.out()).isZero();
     String[] outputs = result.out().split(SEPARATOR, -1);
     for (int i = 0; i < expected.size(); i++) {
