@@ -36,7 +36,7 @@ class UpIT {
               hosts
                   .on(
                       "gpu02",
-                      "secret=$(tail -n 1 /tmp/regionfs-up-*/secret) && cat /proc/[0-9]*/{cmdline,environ} | grep -ac \"$secret\"")
+                      "cat /proc/[0-9]*/{cmdline,environ} | grep -acf <(tail -n 1 /tmp/regionfs-up-*/secret)")
                   .out())
           .isEqualTo("0\n");
 
@@ -67,7 +67,7 @@ class UpIT {
   }
 
   @Test
-  void hostsThatFailAreNamedAndNothingIsLeft() throws Exception {
+  void failedStartsNameTheHostsAndLeaveThemReadyForTheManualsCommands() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       hosts
           .on(
@@ -90,6 +90,12 @@ class UpIT {
       assertThat(mounted.exit()).isOne();
       assertThat(mounted.err()).containsPattern("gpu02: .*not empty");
       assertThat(hosts.traces()).isEmpty();
+
+      String manual = Files.readString(Shell.TOP.resolve("docs/getting-started.md"));
+      int start = manual.indexOf("regionfs up ");
+      String commands = manual.substring(start, manual.indexOf("```", start));
+      assertThat(hosts.on("login", "set -e\n" + commands).succeeded().out()).contains("hello\n");
+      assertThat(hosts.shared.resolve("results/greeting")).hasContent("hello");
     }
   }
 

@@ -198,11 +198,15 @@ final class Agents implements AutoCloseable {
     return results;
   }
 
-  /** Waits until each agent has removed what it was not told to keep. */
   @Override
   public void close() {
+    release(List.copyOf(links.keySet()));
+  }
+
+  /** Waits until each of these agents has removed what it was not told to keep. */
+  void release(List<String> hosts) {
     Map<String, CompletableFuture<String>> goodbyes = new LinkedHashMap<>();
-    links.forEach((host, link) -> goodbyes.put(host, link.hangUp()));
+    hosts.forEach(host -> goodbyes.put(host, link(host).hangUp()));
     try {
       Thread.interrupted(); // a signal asks for what follows
       Results<String> results = await("finishing", goodbyes, GOODBYE, GOODBYE);
@@ -215,6 +219,6 @@ final class Agents implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the agents finish by themselves
     }
-    links.clear();
+    hosts.forEach(links::remove);
   }
 }

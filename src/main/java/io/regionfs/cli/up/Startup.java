@@ -113,22 +113,45 @@ final class Startup {
     String keeper = (members.isEmpty() ? hosts : members).get(0);
     String secret =
         agents.one("making the secret", keeper, AgentCall.SECRET, Agents.NOTHING).text();
-    AgentCall.Join join = new AgentCall.Join(plan, secret);
-    agents.all("starting the metadata service", hosts, AgentCall.JOIN, host -> join);
-    Map<String, AgentCall.Mounted> mounts =
-        agents.all("mounting", hosts, AgentCall.MOUNT, host -> plan);
-    Map<String, String> remarks = new LinkedHashMap<>();
-    mounts.forEach((host, mount) -> remarks.put(host, mount.remark()));
-    agents.reporter().say(remarks);
-
+    List<String> added = hosts.stream().filter(host -> !members.contains(host)).toList();
+    long lentBytes;
+    try {
+      lentBytes = mount(agents, hosts, new AgentCall.Join(plan, secret));
+      exchangeFiles(agents, hosts, added);
+    } catch (CommandException e) {
+      if (running.isPresent()) {
+        withdraw(agents, keeper, added);
+      }
+      throw e;
+    }
     List<String> started = new ArrayList<>(hosts);
     started.removeAll(survey.running(members));
-    exchangeFiles(agents, hosts, hosts.stream().filter(host -> !members.contains(host)).toList());
     if (stageIn.isPresent()) {
       stageIn.get().copyIn(mountPoint);
     }
-    long lentBytes = mounts.values().stream().mapToLong(AgentCall.Mounted::lentBytes).sum();
     return new Cluster(plan, hosts, started, lentBytes, network.choice().networks());
+  }
+
+  /** Returns how much memory the hosts lend. */
+  private static long mount(Agents agents, List<String> hosts, AgentCall.Join join)
+      throws InterruptedException {
+    agents.all("starting the metadata service", hosts, AgentCall.JOIN, host -> join);
+    Map<String, AgentCall.Mounted> mounts =
+        agents.all("mounting", hosts, AgentCall.MOUNT, host -> join.plan());
+    Map<String, String> remarks = new LinkedHashMap<>();
+    mounts.forEach((host, mount) -> remarks.put(host, mount.remark()));
+    agents.reporter().say(remarks);
+    return mounts.values().stream().mapToLong(AgentCall.Mounted::lentBytes).sum();
+  }
+
+  /** Hosts that could not be added must not stay in {@code status} as down. */
+  private static void withdraw(Agents agents, String member, List<String> added)
+      throws InterruptedException {
+    agents.release(added);
+    AgentCall.Names names = new AgentCall.Names(added);
+    agents
+        .reporter()
+        .say(agents.each("finishing", List.of(member), AgentCall.FORGET, host -> names).failures());
   }
 
   private void checkExtension(ClusterPlan plan, Survey survey) {

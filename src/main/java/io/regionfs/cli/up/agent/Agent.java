@@ -80,6 +80,7 @@ public final class Agent {
     perform(AgentCall.WRITE_PROBES, files -> mount().write(files.names()));
     perform(AgentCall.READ_PROBES, files -> mount().read(files.names()));
     perform(AgentCall.REMOVE_PROBES, files -> mount().remove(files.names()));
+    perform(AgentCall.FORGET, hosts -> share().forget(hosts.names()));
     perform(AgentCall.KEEP, plan -> share().keep(plan));
     answer(AgentCall.COUNT, none -> mount().count());
     perform(AgentCall.REMOVE, none -> share().removeAndAwaitGuards());

@@ -56,6 +56,10 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Names, Empty> REMOVE_PROBES =
       new AgentCall<>("remove-probes", Names.class, Empty.class, SHORT);
 
+  /** Takes hosts that have left off the cluster's list, as far as the cluster allows. */
+  public static final AgentCall<Names, Empty> FORGET =
+      new AgentCall<>("forget", Names.class, Empty.class, SHORT);
+
   /** Lets the host's processes outlive the connection. */
   public static final AgentCall<ClusterPlan, Empty> KEEP =
       new AgentCall<>("keep", ClusterPlan.class, Empty.class, SHORT);
@@ -106,7 +110,7 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /** A path or a line. */
   public record Text(String text) {}
 
-  /** Names of files in the mount point. */
+  /** Names of hosts, or of files in the mount point. */
   public record Names(List<String> names) {}
 
   /**

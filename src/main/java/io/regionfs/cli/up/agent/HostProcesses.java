@@ -1,6 +1,8 @@
 package io.regionfs.cli.up.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
@@ -104,7 +106,7 @@ final class HostProcesses {
     List<String> words = new ArrayList<>(List.of("mount", mountPoint.toString()));
     plan.replicas().forEach(replica -> words.add("--meta=" + replica.listen()));
     words.addAll(commonOptions(plan, ClusterPlan.socket(self.ip(), self.port()), work.node()));
-    String name = host.substring(host.lastIndexOf('@') + 1);
+    String name = nameOf(host);
     if (name.length() <= LONGEST_NAME) {
       words.add("--name=" + name);
     }
@@ -114,6 +116,21 @@ final class HostProcesses {
     words.add("--memory-dir=" + self.settings().memoryDirectory());
     self.settings().options().forEach(list -> words.addAll(List.of("-o", list)));
     return words;
+  }
+
+  /** The name in the cluster is without the user of ssh. */
+  private static String nameOf(String host) {
+    return host.substring(host.lastIndexOf('@') + 1);
+  }
+
+  /** Does what {@code host forget} does. */
+  void forget(String other) {
+    HostMessages.Forget request = new HostMessages.Forget(nameOf(other));
+    try {
+      entry().ifPresent(node -> node.control().ask(ControlCommand.HOST_FORGET, request));
+    } catch (CommandException e) {
+      return; // it has never joined, or has to stay because of its files
+    }
   }
 
   private List<String> commonOptions(ClusterPlan plan, String listen, Path state) {

@@ -158,6 +158,10 @@ final class HostShare {
     }
   }
 
+  void forget(List<String> hosts) {
+    hosts.forEach(processes::forget);
+  }
+
   synchronized void keep(ClusterPlan plan) throws IOException {
     checkNotEnding();
     work.store(plan);
