@@ -119,7 +119,7 @@ class MessagesIT {
     mounts.join(other, mnt);
     Files.writeString(mnt.resolve("x"), "x");
     assertThat(mounts.shell.regionfs("umount", mnt).succeeded().err())
-        .contains("other hosts (b) use the metadata that this node keeps", "1 file has");
+        .contains("other hosts (b) use the metadata service of this mount", "1 file has");
     RunningMounts.Entry left = mounts.node(other);
     mounts.discard(other).succeeded();
     mounts.assertGone(left);
