@@ -10,6 +10,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
 import java.time.Instant;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,6 +18,8 @@ import org.jspecify.annotations.Nullable;
  * eviction, reads go to the replicas of other hosts or to the file's source.
  */
 final class SealedRegion extends ReadOnlyRegion {
+  private static final long RELOAD_NANOS = TimeUnit.SECONDS.toNanos(10);
+
   private final SealedFiles files;
   private final CachedReplicas cached;
   private final Attributes file;
@@ -24,6 +27,8 @@ final class SealedRegion extends ReadOnlyRegion {
 
   /** Whether this open has been counted, and has had its chance of a replica. */
   private volatile boolean begun;
+
+  private volatile long triedNanos = System.nanoTime();
 
   SealedRegion(SealedFiles files, CachedReplicas cached, Attributes file) {
     super(file);
@@ -68,6 +73,9 @@ final class SealedRegion extends ReadOnlyRegion {
       begin();
     }
     CachedReplica replica = cached.find(file.inode());
+    if (replica == null && file.hasOrigin()) {
+      replica = beginAgain(offset);
+    }
     if (replica == null) {
       return false;
     }
@@ -76,6 +84,18 @@ final class SealedRegion extends ReadOnlyRegion {
       fetch.await(fetch.need(offset, length));
     }
     return replica.read(offset, length, staging);
+  }
+
+  /**
+   * An origin is slow, so a file that stays open is loaded again: when it is read from its start,
+   * or after a while. Two files that do not fit together must not evict each other with each read.
+   */
+  private @Nullable CachedReplica beginAgain(long offset) {
+    if (offset != 0 && System.nanoTime() - triedNanos < RELOAD_NANOS) {
+      return null;
+    }
+    triedNanos = System.nanoTime();
+    return files.begin(file, 0);
   }
 
   private synchronized void begin() {

@@ -151,6 +151,20 @@ class OriginCacheTest {
   }
 
   @Test
+  void aFileThatIsEvictedWhileOpenIsLoadedOnceMore() throws Exception {
+    byte[] bytes = TestCache.write(origin.resolve("file"), 300_000, 1);
+    TestCache cache = add();
+    try (OpenFile open = cache.open(second, "file")) {
+      for (Host host : hosts.cluster.running()) {
+        host.cached().all().forEach(replica -> assertThat(host.cached().evict(replica)).isTrue());
+      }
+      assertThat(TestCache.read(second, open)).isEqualTo(bytes);
+      assertThat(TestCache.read(second, open)).isEqualTo(bytes);
+    }
+    assertThat(cache.listed(first).loadedBytes()).isEqualTo(2L * bytes.length);
+  }
+
+  @Test
   void anOriginThatIsGoneIsNamedAndItsCacheStays() throws Exception {
     byte[] loaded = TestCache.write(origin.resolve("loaded"), 10, 1);
     byte[] other = TestCache.write(origin.resolve("other"), 10, 2);

@@ -1,0 +1,129 @@
+package io.regionfs.metaserver.state;
+
+import static io.regionfs.metaserver.state.Tree.ROOT;
+import static io.regionfs.metaserver.state.Tree.errno;
+import static io.regionfs.metaserver.state.Tree.inode;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.model.Errno;
+import io.regionfs.proto.AddNode;
+import io.regionfs.proto.CacheEntry;
+import io.regionfs.proto.CacheList;
+import io.regionfs.proto.CacheRecord;
+import io.regionfs.proto.ChangeCache;
+import io.regionfs.proto.ExpireNode;
+import io.regionfs.proto.FileType;
+import io.regionfs.proto.LookupQuery;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Query;
+import io.regionfs.proto.Reply;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import org.junit.jupiter.api.Test;
+
+class CacheCommandsTest {
+  private static final CacheRecord RECORD = CacheRecord.newBuilder().setOrigin("/nfs").build();
+
+  private final Tree tree = new Tree();
+  private final long top = inode(tree.directory(ROOT, "cache"));
+
+  private Reply change(ChangeCache.Builder change) {
+    return tree.run(Operation.newBuilder().setChangeCache(change.setDirectory(top)));
+  }
+
+  private Reply begin() {
+    return change(ChangeCache.newBuilder().setBegin(true).setRecord(RECORD));
+  }
+
+  private Reply put(String name, long replaces) {
+    CacheEntry.Builder file =
+        CacheEntry.newBuilder()
+            .setName(Tree.bytes(name))
+            .setReplaces(replaces)
+            .setType(FileType.FILE_TYPE_FILE)
+            .setMode(06755)
+            .setSize(1 << 30);
+    return change(ChangeCache.newBuilder().addEntries(file));
+  }
+
+  private io.regionfs.proto.Attributes find(Namespace names, String name) {
+    LookupQuery.Builder lookup = LookupQuery.newBuilder().setParent(top).setName(Tree.bytes(name));
+    return names.query(Query.newBuilder().setLookup(lookup).build()).getAttributes();
+  }
+
+  private Reply join(String name, boolean knowsCaches) {
+    AddNode.Builder node =
+        AddNode.newBuilder()
+            .setName(name)
+            .setKey(name.hashCode())
+            .setRpcAddress("127.0.0.1:1")
+            .setDataAddress("127.0.0.1:2")
+            .setKnowsCaches(knowsCaches);
+    return tree.run(Operation.newBuilder().setAddNode(node));
+  }
+
+  @Test
+  void noCacheExistsBesideAnOldHost() {
+    int old = join("old", false).getJoined().getNode();
+    assertThat(begin().getDetail()).contains("host old");
+
+    tree.run(Operation.newBuilder().setExpireNode(ExpireNode.newBuilder().setNode(old)));
+    assertThat(begin().getErrno()).isZero();
+    assertThat(errno(join("old", false))).isEqualTo(Errno.EOPNOTSUPP);
+    assertThat(join("old", true).getErrno()).isZero();
+  }
+
+  @Test
+  void aDirectoryWithFilesBecomesNoCache() {
+    tree.file(top, "mine");
+    assertThat(errno(begin())).isEqualTo(Errno.ENOTEMPTY);
+    assertThat(errno(put("a", 0))).isEqualTo(Errno.ENODATA);
+  }
+
+  @Test
+  void aLateImportUndoesNothing() {
+    begin();
+    put("a", 0);
+    long first = find(tree.namespace, "a").getInode();
+    put("a", first);
+    long second = find(tree.namespace, "a").getInode();
+    put("a", first);
+    assertThat(find(tree.namespace, "a").getInode()).isEqualTo(second).isNotEqualTo(first);
+
+    change(ChangeCache.newBuilder().setRecord(RECORD.toBuilder().setRemoving(true)));
+    assertThat(errno(put("b", 0))).isEqualTo(Errno.EBUSY);
+  }
+
+  @Test
+  void quotasCountNamesButNoBytes() {
+    tree.quota(top, 1);
+    tree.bytesQuota(top, 4096);
+    begin();
+    assertThat(put("a", 0).getErrno()).isZero();
+    assertThat(put("a", find(tree.namespace, "a").getInode()).getErrno()).isZero();
+    assertThat(errno(put("b", 0))).isEqualTo(Errno.EDQUOT);
+    assertThat(
+            QuotaCheck.run(tree.namespace.inodes(), false).getQuotasChecked().getDifferencesList())
+        .isEmpty();
+  }
+
+  @Test
+  void aSnapshotKeepsACacheThatWasRenamed() throws Exception {
+    begin();
+    put("a", 0);
+    tree.rename(ROOT, "cache", ROOT, "data");
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (SnapshotWriter run =
+        new SnapshotWriter(new ReentrantReadWriteLock(), tree.namespace, 100)) {
+      run.writeTo(out);
+    }
+    Namespace restored = SnapshotReader.read(new ByteArrayInputStream(out.toByteArray()));
+
+    assertThat(restored.fingerprint()).isEqualTo(tree.namespace.fingerprint());
+    CacheList caches = restored.query(Query.newBuilder().setCachesAfter(0).build()).getCaches();
+    assertThat(caches.getCaches(0).getPath().toStringUtf8()).isEqualTo("/data");
+    assertThat(find(restored, "a").getSealed()).isTrue();
+    assertThat(find(restored, "a").getMode()).isEqualTo(0555);
+  }
+}
