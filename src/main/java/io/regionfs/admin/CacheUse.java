@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * How one cache of the cluster is used. A count that a kind of cache does not have is null.
  *
- * @param kind {@link #REPLICAS} or {@link #EVICTING}
+ * @param kind {@link #REPLICAS}, {@link #ORIGIN} or {@link #EVICTING}
  * @param directory its path from the root of a mount; null for {@link #REPLICAS}
  * @param bytes of memory
  * @param evictions files that were given up for lack of room
@@ -24,6 +24,11 @@ public record CacheUse(
     @Nullable Long lost) {
   /** The cached replicas of all hosts. */
   public static final String REPLICAS = "replicas";
+
+  /**
+   * A cache in front of a directory. Its bytes and evictions are among those of {@link #REPLICAS}.
+   */
+  public static final String ORIGIN = "origin";
 
   /** A directory that makes room. */
   public static final String EVICTING = "evicting";

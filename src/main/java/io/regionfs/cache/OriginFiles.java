@@ -108,16 +108,28 @@ public final class OriginFiles {
 
   /** The use of a cache at this host. */
   public CacheCounts counts(InodeId top) {
-    Counts own = countsOf(top);
-    return CacheCounts.newBuilder()
-        .setOpens(own.opens.sum())
-        .setMisses(own.misses.sum())
-        .setCachedBytes(
-            cached.all().stream()
-                .filter(replica -> top.equals(replica.cache()))
-                .mapToLong(CachedReplica::presentBytes)
-                .sum())
-        .build();
+    return allCounts().getOrDefault(top.value(), CacheCounts.getDefaultInstance());
+  }
+
+  /** The same for all caches that this host has used, by their top directories. */
+  public Map<Long, CacheCounts> allCounts() {
+    Map<InodeId, CacheCounts.Builder> all = new HashMap<>();
+    counts.forEach(
+        (top, own) ->
+            all.put(
+                top,
+                CacheCounts.newBuilder().setOpens(own.opens.sum()).setMisses(own.misses.sum())));
+    for (CachedReplica replica : cached.all()) {
+      InodeId top = replica.cache();
+      if (top != null) {
+        CacheCounts.Builder one = all.computeIfAbsent(top, key -> CacheCounts.newBuilder());
+        one.setCachedFiles(one.getCachedFiles() + 1)
+            .setCachedBytes(one.getCachedBytes() + replica.presentBytes());
+      }
+    }
+    Map<Long, CacheCounts> built = new HashMap<>();
+    all.forEach((top, one) -> built.put(top.value(), one.build()));
+    return built;
   }
 
   /** Reads at most a piece for a program without a mount. */

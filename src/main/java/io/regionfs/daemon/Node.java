@@ -212,6 +212,7 @@ public final class Node implements ServingProcess {
             fileSystem,
             mounted,
             caches,
+            home.sealed.origins(),
             entry);
     new NodeAdministration(options, parts, replicas, impatient)
         .open(dispatcher, registry, () -> trouble(transports.fabric()));

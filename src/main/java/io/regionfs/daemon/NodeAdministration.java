@@ -75,7 +75,12 @@ record NodeAdministration(
         lifetimes.add(
             "activity",
             new NodeActivity(
-                parts.mount(), parts.lent(), parts.replicator(), parts.traffic(), trouble));
+                parts.mount(),
+                parts.lent(),
+                parts.replicator(),
+                parts.traffic(),
+                parts.originFiles()::allCounts,
+                trouble));
     dispatcher.connectActivity(own);
     var unused = peers.freshNodes(); // status needs a list also while the service is away
     MetadataReport service = new MetadataReport(transport, replicas, impatient);

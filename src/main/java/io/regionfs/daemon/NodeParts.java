@@ -1,5 +1,6 @@
 package io.regionfs.daemon;
 
+import io.regionfs.cache.OriginFiles;
 import io.regionfs.client.Session;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
@@ -22,4 +23,5 @@ record NodeParts(
     RegionFileSystem fileSystem,
     FuseMount mount,
     CacheControl caches,
+    OriginFiles originFiles,
     RunningMounts.Entry entry) {}

@@ -4,7 +4,9 @@ import io.regionfs.admin.CacheUse;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.proto.Activity;
+import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.EvictingDirectory;
+import io.regionfs.proto.ListedCache;
 import io.regionfs.proto.ReplicaCounts;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,6 +27,7 @@ record CacheReport(KnownPeers peers) {
       caches.add(replicas);
     }
     if (askService) {
+      peers.listOrNothing(MetadataClient::caches).forEach(one -> caches.add(origin(one, answers)));
       peers
           .listOrNothing(MetadataClient::evictingDirectories)
           .forEach(one -> caches.add(evicting(one)));
@@ -41,6 +44,27 @@ record CacheReport(KnownPeers peers) {
         sum(hosts, ReplicaCounts::getHits),
         sum(hosts, ReplicaCounts::getMisses),
         sum(hosts, ReplicaCounts::getEvictions),
+        null,
+        null);
+  }
+
+  private static CacheUse origin(ListedCache cache, List<Activity> answers) {
+    List<CacheCounts> hosts =
+        answers.stream()
+            .map(
+                host ->
+                    host.getOriginsOrDefault(
+                        cache.getDirectory(), CacheCounts.getDefaultInstance()))
+            .toList();
+    long misses = sum(hosts, CacheCounts::getMisses);
+    return new CacheUse(
+        CacheUse.ORIGIN,
+        cache.getPath().toStringUtf8(),
+        sum(hosts, CacheCounts::getCachedFiles),
+        sum(hosts, CacheCounts::getCachedBytes),
+        Math.max(0, sum(hosts, CacheCounts::getOpens) - misses),
+        misses,
+        null,
         null,
         null);
   }

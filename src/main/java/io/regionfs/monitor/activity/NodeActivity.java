@@ -12,6 +12,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Activity;
 import io.regionfs.proto.ActivityQuery;
+import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.FileMemory;
 import io.regionfs.proto.FileUse;
 import io.regionfs.proto.ReplicaCounts;
@@ -50,6 +51,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   private final LentMemory lent;
   private final Replicator replicator;
   private final List<ByteCounts> ways;
+  private final Supplier<Map<Long, CacheCounts>> origins;
   private final Supplier<String> trouble;
   private final ActivityLog log;
   private final ScheduledExecutorService thread =
@@ -64,6 +66,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   /**
    * The caller closes the parameters, after this object.
    *
+   * @param origins the use of each cache of a directory, by its top directory
    * @param trouble what is wrong with the node, for display; empty: nothing
    */
   public NodeActivity(
@@ -71,7 +74,9 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
       LentMemory lent,
       Replicator replicator,
       RemoteTraffic remote,
+      Supplier<Map<Long, CacheCounts>> origins,
       Supplier<String> trouble) {
+    this.origins = origins;
     this.mount = mount;
     this.activity = mount.activity();
     this.lent = lent;
@@ -145,6 +150,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         .addAllLost(replicator.inventory().lost())
         .setUncopiedFiles(replicator.uncopiedRegionCount())
         .addAllBusiest(busiest(Math.max(files, Math.min(MOST_FILES, query.getMostBusyFiles()))))
+        .putAllOrigins(origins.get())
         .setCachedReplicas(counts(lent.cached().status()))
         .addAllCached(query.getCachedOfList().stream().filter(this::isCached).toList())
         .addAllHistory(log.history(query.getHistorySeconds(), System.nanoTime()))
