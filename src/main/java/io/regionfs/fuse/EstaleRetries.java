@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -136,6 +137,30 @@ final class EstaleRetries {
     begin(thread, Opcode.CREATE);
   }
 
+  /**
+   * Runs a step of a request before its answer is sent. The time that it waits does not count
+   * against the thread's retry, which would else be mistaken for a new call and get ESTALE again.
+   */
+  <T> T waiting(int thread, Supplier<T> step) {
+    Retry before = current(thread);
+    if (before == null || before.done) {
+      return step.get();
+    }
+    long began = System.nanoTime();
+    try {
+      return step.get();
+    } finally {
+      extend(thread, before, before.end + System.nanoTime() - began);
+    }
+  }
+
+  private synchronized void extend(int thread, Retry before, long end) {
+    Retry now = retries.getOrDefault(thread, before);
+    if (now.end - end < 0) {
+      put(thread, new Retry(now.opcode, end, now.done, now.found, now.target, now.reserved));
+    }
+  }
+
   /** Whether an inode of the request is gone, and not only a name. */
   private boolean isInodeGone(Request in, int opcode) {
     return switch (opcode) {
@@ -209,7 +234,7 @@ final class EstaleRetries {
     Retry retry = current(in.thread());
     return retry == null
         ? fileSystem.lookup(in.node(), name)
-        : lookupToUse(in.thread(), retry, in.node(), name);
+        : waiting(in.thread(), () -> lookupToUse(in.thread(), retry, in.node(), name));
   }
 
   /** For a LOOKUP of a name that is absent: the file that was {@link #reserve}d, or null. */
@@ -285,7 +310,7 @@ final class EstaleRetries {
   /** The attributes of the inode that the request is about. */
   Attributes attributes(Request in) {
     try {
-      Attributes attributes = fileSystem.attributes(in.node());
+      Attributes attributes = waiting(in.thread(), () -> fileSystem.attributes(in.node()));
       if (attributes.type() == FileType.DIRECTORY) {
         directories.lazySet(slot(in.node()), in.node().value());
       }

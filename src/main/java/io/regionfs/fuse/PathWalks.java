@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -115,13 +116,14 @@ final class PathWalks {
     if (restart != null && (!restarting || restart.directory.equals(directory))) {
       restarts.remove(thread);
       if (restarting) {
-        caches.drainNames(directory);
+        waiting(thread, () -> caches.drainNames(directory));
       }
     }
     boolean again = restart != null && restarting && restart.directory.equals(directory);
     boolean mayReopen = retries.mayRestart(thread); // now, because the answer ages during a wait
     try {
-      caches.checkNames(directory, () -> !again && isRestartable(thread, mayReopen));
+      BooleanSupplier restartable = () -> !again && isRestartable(thread, mayReopen);
+      waiting(thread, () -> caches.checkNames(directory, restartable));
     } catch (FsException e) {
       if (e.errno() == Errno.ESTALE) {
         long now = System.nanoTime();
@@ -133,6 +135,16 @@ final class PathWalks {
       }
       throw e;
     }
+  }
+
+  private void waiting(int thread, Runnable step) {
+    boolean unused =
+        retries.waiting(
+            thread,
+            () -> {
+              step.run();
+              return true;
+            });
   }
 
   private static boolean isRestartable(int thread, boolean mayReopen) {

@@ -15,6 +15,7 @@ import io.regionfs.model.Name;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -86,6 +87,21 @@ class EstaleRetriesTest {
     assertThat(told(1, gone)).as("LOOKUP").isEqualTo(Errno.ENOENT);
     FsException other = new FsException(Errno.EACCES, "by the test");
     assertThat(retries.explained(request(3, gone), 3, other)).isSameAs(other);
+  }
+
+  @Test
+  void aRetryOutlastsALongWaitInTheNode() {
+    retries.restarts(RequestBuilder.PID);
+    boolean unused =
+        retries.waiting(
+            RequestBuilder.PID,
+            () -> {
+              while (!retries.mayRestart(RequestBuilder.PID)) {
+                LockSupport.parkNanos(50_000_000);
+              }
+              return true;
+            });
+    assertThat(retries.mayRestart(RequestBuilder.PID)).isFalse();
   }
 
   @Test
