@@ -132,6 +132,17 @@ def pool():
         "alone_MB_per_s": moved("read"), "move_MB_per_s": moved("move_beside_reader")}
 
 
+def restart():
+    planned, crash, mount, small, moved, holder = (
+        median_of(lambda r, key=key: loaded(f"restart.{r}")[key])
+        for key in ("planned", "crash", "mount", "small", "transfers", "holder"))
+    figures["restart_planned"] = {"pause_s": planned, "at_most": 0.5}
+    figures["restart_crash"] = {"ratio": crash / mount, "at_most": 1.2, "pause_s": crash, "mount_s": mount}
+    figures["restart_small_files"] = {"ratio": small, "at_least": 0.95}
+    figures["restart_transfers"] = {"ratio": moved, "at_least": 0.95}
+    figures["restart_holder"] = {"holder_MiB": holder / (1 << 20), "at_most": 10}
+
+
 def sealed():
     def median(readers, key):
         return median_of(lambda r: loaded(f"sealed.{readers}.{r}")[key])
@@ -436,6 +447,8 @@ if there("sizes"):
         figures[f"sizes_{name}"] = {"ratio": measured.pop("ratio"), "at_least": 0.8, **measured}
 if os.path.exists(path("pool.done")):
     pool()
+if os.path.exists(path("restart.done")):
+    restart()
 if os.path.exists(path("sealed.done")):
     sealed()
 if os.path.exists(path("evict.done")):

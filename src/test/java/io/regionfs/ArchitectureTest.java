@@ -43,6 +43,7 @@ class ArchitectureTest {
           "verbs",
           "auth",
           "archive",
+          "restart",
           "posix",
           "proto",
           "model");
@@ -73,12 +74,13 @@ class ArchitectureTest {
           Map.entry("origin", Set.of("data", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("placement", Set.of("meta", "model")),
           Map.entry("data", Set.of("placement", "verbs", "meta", "rpc", "proto", "posix", "model")),
-          Map.entry("store", BELOW_STORE),
+          Map.entry("restart", Set.of("posix", "model")),
+          Map.entry("store", with(BELOW_STORE, "restart")),
           Map.entry("replication", with(with(BELOW_STORE, "store"), "placement")),
           Map.entry("cache", with(with(BELOW_STORE, "store"), "replication")),
           Map.entry("dataserver", with(with(with(BELOW_STORE, "store"), "replication"), "cache")),
-          Map.entry("fs", Set.of("placement", "meta", "data", "posix", "model")),
-          Map.entry("fuse", Set.of("fs", "data", "posix", "model")),
+          Map.entry("fs", Set.of("restart", "placement", "meta", "data", "posix", "model")),
+          Map.entry("fuse", Set.of("restart", "fs", "data", "posix", "model")),
           Map.entry(
               "client",
               Set.of(
@@ -96,6 +98,7 @@ class ArchitectureTest {
                   "client",
                   "fuse",
                   "replication",
+                  "restart",
                   "store",
                   "data",
                   "meta",

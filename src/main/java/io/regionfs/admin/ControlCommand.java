@@ -101,6 +101,12 @@ public record ControlCommand<Q, R>(
           CacheMessages.Remove.class,
           CacheMessages.Removed.class,
           Duration.ofMinutes(1));
+  public static final ControlCommand<Empty, RestartMessages.Running> RUNNING =
+      new ControlCommand<>("running", Empty.class, RestartMessages.Running.class, USUAL);
+
+  public static final ControlCommand<RestartMessages.Restart, Empty> RESTART =
+      new ControlCommand<>(
+          "restart", RestartMessages.Restart.class, Empty.class, Duration.ofMinutes(2));
 
   public ControlCommand<Q, R> within(Duration time) {
     return new ControlCommand<>(name, request, reply, time);

@@ -22,6 +22,7 @@ public record NodeStatus(
     @Nullable Copies copies,
     Map<String, Long> homeCalls,
     @Nullable PageCache pageCache,
+    @Nullable Restarts restarts,
     List<CacheUse> caches,
     List<ActivityReply.FileUse> hotFiles,
     List<HostMessages.Host> nodes,
@@ -102,6 +103,13 @@ public record NodeStatus(
       long incompleteFiles,
       long missingBytes,
       @Nullable Long onlyHere) {}
+
+  /**
+   * How often another process has taken over the mount.
+   *
+   * @param afterCrash whether one would if the present process crashed
+   */
+  public record Restarts(boolean afterCrash, long planned, long crashes) {}
 
   /** The kernel's cache of other hosts' files. */
   public record PageCache(boolean enabled, long hits, long misses, long recalls) {}

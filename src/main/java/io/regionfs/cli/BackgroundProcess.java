@@ -1,6 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.Launch;
 import io.regionfs.posix.LibC;
 import java.io.BufferedReader;
 import java.io.File;
@@ -37,16 +38,16 @@ final class BackgroundProcess {
   private static final long END_SECONDS = 30;
 
   /** Tells the process that it runs in the background. */
-  static final String OPTION = "--in-background";
+  static final String OPTION = Launch.IN_BACKGROUND;
 
-  static final String LOG_FILE = "regionfs.log";
+  static final String LOG_FILE = Launch.LOG_FILE;
   private static final String STDERR_FILE = "stderr.log";
 
   /** Tells the launcher where to write that the JVM has run out of memory. */
   private static final String LOG_VARIABLE = "REGIONFS_BACKGROUND_LOG";
 
   private static final String READY = "ready";
-  private static final String FAILED = "failed ";
+  private static final String FAILED = Launch.FAILED;
 
   private BackgroundProcess() {}
 
@@ -64,7 +65,7 @@ final class BackgroundProcess {
    * @throws CommandException with the message of the process, if it fails to start
    */
   static Started start(List<String> arguments, Path stateDirectory) {
-    return start(thisProgram(), arguments, stateDirectory);
+    return start(ThisProgram.words(), arguments, stateDirectory);
   }
 
   static Started start(List<String> program, List<String> arguments, Path stateDirectory) {
@@ -137,19 +138,6 @@ final class BackgroundProcess {
   private static String lastLine(Path file) throws IOException {
     List<String> lines = Files.exists(file) ? Files.readAllLines(file) : List.of();
     return lines.isEmpty() ? "" : lines.get(lines.size() - 1).strip();
-  }
-
-  private static List<String> thisProgram() {
-    String launcher = System.getProperty("regionfs.launcher");
-    if (launcher != null) {
-      return List.of(launcher);
-    }
-    return List.of(
-        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-        "-Djava.library.path=" + System.getProperty("java.library.path"),
-        "-cp",
-        System.getProperty("java.class.path"),
-        Main.class.getName());
   }
 
   /** Reports that the background process is ready. It calls this once. */

@@ -31,6 +31,7 @@ final class DaemonRunner {
       "interrupted before it was ready: nothing is left of it";
   private static final long START_SECONDS = 20;
 
+  /** Whether the start has succeeded. */
   private final CompletableFuture<Boolean> started = new CompletableFuture<>();
 
   @GuardedBy("this")
@@ -78,6 +79,7 @@ final class DaemonRunner {
       synchronized (this) {
         service = opened;
       }
+      started.complete(true);
       return opened;
     } catch (IOException | CommandException | FsException | InterruptedException e) {
       log.debug("not started", e);
@@ -94,7 +96,7 @@ final class DaemonRunner {
       }
       throw e;
     } finally {
-      started.complete(true);
+      started.complete(false);
     }
   }
 
@@ -121,7 +123,10 @@ final class DaemonRunner {
    * up. After a clean end, this sets exit code 0; Java itself would exit with 143 after SIGTERM.
    */
   private void endOnSignal(Thread starter) {
-    ServiceNotification.stopping();
+    // A process that could not take over a mount is not the end of the service.
+    if (!started.isDone() || started.join()) {
+      ServiceNotification.stopping();
+    }
     if (!started.isDone()) {
       starter.interrupt();
       awaitStart();
@@ -136,7 +141,10 @@ final class DaemonRunner {
     boolean waits = true;
     while (waits) {
       boolean done =
-          started.copy().completeOnTimeout(false, START_SECONDS, TimeUnit.SECONDS).join();
+          started
+              .thenApply(well -> true)
+              .completeOnTimeout(false, START_SECONDS, TimeUnit.SECONDS)
+              .join();
       waits = !done && LongWork.in(stateDirectory).isGoingOn();
     }
   }

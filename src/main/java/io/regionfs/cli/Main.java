@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.cli.up.DownCommand;
 import io.regionfs.cli.up.RunCommand;
 import io.regionfs.cli.up.UpCommand;
+import io.regionfs.daemon.Launch;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.FsException;
 import io.regionfs.model.Release;
@@ -66,6 +67,7 @@ public final class Main implements Runnable {
               RunCommand.class,
               MountCommand.class,
               UmountCommand.class,
+              RestartCommand.class,
               MetaCommand.class,
               SecretCommand.class,
               MountHelperCommand.class,
@@ -137,7 +139,8 @@ public final class Main implements Runnable {
 
   static int execute(CommandLine program, String... arguments) {
     List<String> words = List.of(arguments);
-    if (!words.contains(BackgroundProcess.OPTION)) { // the launching process has read them
+    if (!words.contains(BackgroundProcess.OPTION)
+        && !words.contains(Launch.WAITER)) { // the launching process has read them
       try {
         words = ArgumentFile.expand(words);
       } catch (IllegalArgumentException e) {
@@ -169,7 +172,7 @@ public final class Main implements Runnable {
     return commandLine(COMMANDS);
   }
 
-  private static CommandLine commandLine(List<Class<?>> commands) {
+  static CommandLine commandLine(List<Class<?>> commands) {
     CommandLine program = new CommandLine(new Main());
     commands.forEach(program::addSubcommand);
     addHelp(program);

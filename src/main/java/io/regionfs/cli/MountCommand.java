@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.Launch;
 import io.regionfs.daemon.Node;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
@@ -9,10 +10,14 @@ import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.LogoutCleanup;
 import io.regionfs.daemon.state.MountDirectory;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.MountTable;
+import io.regionfs.restart.MountRecords;
+import io.regionfs.restart.Waiter;
 import io.regionfs.verbs.disni.Pinning;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -54,6 +59,8 @@ import picocli.CommandLine.Spec;
       "  coherent=MODE        when mappings show changes: at an open or a lock",
       "                       (open), also soon after a change (notify), or only",
       "                       at 'regionfs refresh' (none)",
+      "  restart              if the process crashes, start another one: programs",
+      "                       see a pause; needs Linux 6.9",
       "  nocache              no page cache for other hosts' files",
       "  [no]passthrough      whether the kernel accesses local files directly",
       "  transport=NAME       how FUSE requests arrive: auto, threads, spin, uring",
@@ -209,6 +216,15 @@ final class MountCommand implements Callable<Integer> {
   @Option(names = BackgroundProcess.OPTION, hidden = true)
   private boolean inBackground;
 
+  @Option(names = Launch.WAITER, hidden = true)
+  private long waiter;
+
+  @Option(names = Launch.AFTER_CRASH, hidden = true)
+  private boolean afterCrash;
+
+  @Option(names = Launch.AFTER_HANDOVER, hidden = true)
+  private long recordsVersion;
+
   @Override
   public Integer call() throws InterruptedException {
     NodeOptions node = nodeOptions();
@@ -216,12 +232,12 @@ final class MountCommand implements Callable<Integer> {
       throw new CommandException(Architecture.refusal());
     }
     Path state = Directories.makePrivate(node.stateDirectory());
-    String logout = inBackground ? "" : LogoutCleanup.warningFor(node);
+    String logout = inBackground || waiter != 0 ? "" : LogoutCleanup.warningFor(node);
     if (!logout.isEmpty()) {
       say(logout);
     }
     if (foreground || inBackground) {
-      return DaemonRunner.run(() -> Node.start(node), inBackground, state);
+      return serve(node, state);
     }
     MountDirectory.check(node.mountPoint());
     WorkDisplay display = new WorkDisplay(state, this::say);
@@ -239,6 +255,30 @@ final class MountCommand implements Callable<Integer> {
     return Main.DONE;
   }
 
+  private int serve(NodeOptions node, Path state) throws InterruptedException {
+    boolean first = !inBackground && waiter == 0;
+    Launch launch =
+        new Launch(
+            ThisProgram.words(), inBackground, first ? ProcessHandle.current().pid() : waiter);
+    if (first && node.flags().restart()) {
+      Path runtime = Directories.makePrivate(Directories.ofThisProcess().runtime());
+      Waiter.become(
+          new RunningMounts(runtime).holderNote(node.mountPoint()),
+          launch.command(node.commandLine()));
+      throw new CommandException("-o restart needs /bin/sh in the foreground");
+    }
+    return DaemonRunner.run(() -> start(node, launch), inBackground, state);
+  }
+
+  private Node start(NodeOptions node, Launch launch) throws IOException, InterruptedException {
+    if (recordsVersion != 0) {
+      MountRecords.requireKnown(recordsVersion);
+    }
+    return afterCrash || recordsVersion != 0
+        ? Node.succeed(node, launch, !afterCrash)
+        : Node.start(node, launch);
+  }
+
   private void say(String text) {
     if (spec != null) {
       PrintWriter err = spec.commandLine().getErr();
@@ -247,7 +287,7 @@ final class MountCommand implements Callable<Integer> {
     }
   }
 
-  private NodeOptions nodeOptions() {
+  NodeOptions nodeOptions() {
     Directories directories = Directories.ofThisProcess();
     Path mountPoint = Directories.mountPoint(directory, MountTable.now());
     try {

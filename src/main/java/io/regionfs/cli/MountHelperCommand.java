@@ -1,6 +1,8 @@
 package io.regionfs.cli;
 
+import io.regionfs.daemon.options.MountWords;
 import java.io.PrintWriter;
+import java.io.Writer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -74,8 +76,9 @@ final class MountHelperCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    List<String> arguments = new ArrayList<>(List.of("mount"));
-    if (!ALONE.contains(source)) {
+    boolean remount = MountWords.split(options).contains("remount");
+    List<String> arguments = new ArrayList<>(List.of(remount ? "restart" : "mount"));
+    if (!remount && !ALONE.contains(source)) {
       arguments.add("--meta=" + source);
     }
     // 'mount -a' and umount recognise the mount by the source in the mount table.
@@ -85,6 +88,9 @@ final class MountHelperCommand implements Callable<Integer> {
     CommandLine program = Main.commandLine();
     if (spec != null) {
       program.setOut(spec.commandLine().getOut()).setErr(spec.commandLine().getErr());
+    }
+    if (remount && !verbose) {
+      program.setOut(new PrintWriter(Writer.nullWriter()));
     }
     if (fake) {
       program.parseArgs(arguments.toArray(String[]::new));

@@ -9,6 +9,8 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ShellWords;
+import io.regionfs.restart.ConnectionHolder;
+import io.regionfs.restart.HolderNote;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -115,6 +117,24 @@ final class StatusCommand implements Callable<Integer> {
         running.at(mountPoint).or(() -> running.above(mountPoint)).orElse(null);
     if (node == null) {
       return RootsMounts.above(mountPoint);
+    }
+    HolderNote note = HolderNote.read(running.holderNote(node.mountPoint()));
+    if (!node.isRunning() && note.isHeld()) {
+      throw new CommandException(
+          "the process of "
+              + node.mountPoint()
+              + " is being restarted. Programs wait for it, at most "
+              + ConnectionHolder.PATIENCE.toSeconds()
+              + " s: see the log in "
+              + node.stateDirectory());
+    }
+    if (!node.isRunning() && !note.reason().isEmpty()) {
+      throw new CommandException(
+          node.mountPoint()
+              + " has ended, because "
+              + note.reason()
+              + ". Mount again, or clean up: "
+              + Program.command("umount", node.mountPoint()));
     }
     if (!node.isRunning()) {
       throw new CommandException(

@@ -93,6 +93,7 @@ final class StatusText {
     line(out, "requests", "from the kernel by " + node.transport());
     line(out, "files here", "served " + node.filesAtHome());
     pageCache(status.pageCache(), out);
+    restarts(status.restarts(), out);
   }
 
   private static void memory(NodeStatus status, PrintWriter out) {
@@ -104,6 +105,21 @@ final class StatusText {
     }
     copies(status.copies(), out);
     FabricText.print(status.fabric(), status.regions(), out);
+  }
+
+  private static void restarts(NodeStatus.@Nullable Restarts restarts, PrintWriter out) {
+    if (restarts != null
+        && (restarts.afterCrash() || restarts.planned() + restarts.crashes() > 0)) {
+      line(
+          out,
+          "restarts",
+          restarts.planned()
+              + " planned, "
+              + restarts.crashes()
+              + " after a crash; the mount "
+              + (restarts.afterCrash() ? "survives" : "does not survive")
+              + " a crash");
+    }
   }
 
   private static void pageCache(NodeStatus.@Nullable PageCache cache, PrintWriter out) {

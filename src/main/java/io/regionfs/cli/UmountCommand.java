@@ -12,8 +12,11 @@ import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LongWork;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
+import io.regionfs.posix.Processes;
+import io.regionfs.restart.HolderNote;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,6 +24,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -51,6 +55,11 @@ import picocli.CommandLine.Spec;
     })
 final class UmountCommand implements Callable<Integer> {
   private static final Duration DEADLINE = Duration.ofSeconds(60);
+
+  /** How long a process that is being restarted gets to come back, and to end properly. */
+  private static final Duration RESTART = Duration.ofSeconds(10);
+
+  private static final long POLL_MILLIS = 20;
 
   @Spec private @Nullable CommandSpec spec;
 
@@ -113,8 +122,18 @@ final class UmountCommand implements Callable<Integer> {
     if (alive) {
       UnmountWarnings.of(node.get(), discard).forEach(this::warn);
     }
+    Path holder = running.holderNote(mountPoint);
+    boolean held = HolderNote.read(holder).isHeld();
     if (mounts.isRegionFs(mountPoint)) {
-      MountRemoval.detach(mountPoint, lazy || !alive);
+      MountRemoval.detach(mountPoint, lazy || !(alive || held));
+    }
+    if (held && lazy) {
+      return Main.DONE;
+    }
+    if (held && node.isPresent()) {
+      awaitLast(node.get(), running, holder);
+      finish(node.get(), running, running.at(mountPoint).isEmpty());
+      return Main.DONE;
     }
     if (alive && !lazy) {
       awaitEnd(node.get());
@@ -123,6 +142,36 @@ final class UmountCommand implements Callable<Integer> {
       finish(node.get(), running, alive);
     }
     return Main.DONE;
+  }
+
+  /**
+   * Waits for the node, and for one that takes its place meanwhile. That one finds the mount gone,
+   * and ends.
+   */
+  private void awaitLast(RunningMounts.Entry node, RunningMounts running, Path holder)
+      throws InterruptedException {
+    long start = System.nanoTime();
+    long last = node.pid();
+    for (HolderNote note = HolderNote.read(holder);
+        note.isHeld() && System.nanoTime() - start < DEADLINE.toNanos();
+        note = HolderNote.read(holder)) {
+      last = note.node();
+      if (System.nanoTime() - start > RESTART.toNanos()) {
+        note.giveUp();
+      }
+      TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+    }
+    RunningMounts.Entry known = running.at(node.mountPoint()).orElse(node);
+    awaitEnd(
+        new RunningMounts.Entry(
+            last,
+            Processes.startOf(last),
+            known.mountPoint(),
+            known.stateDirectory(),
+            known.memoryDirectory(),
+            known.controlSocket(),
+            known.ownsCluster(),
+            known.lentBytes()));
   }
 
   private void awaitEnd(RunningMounts.Entry node) throws InterruptedException {
@@ -234,7 +283,8 @@ final class UmountCommand implements Callable<Integer> {
   /** Deletes the entry of a killed node, which could not do this itself. */
   private static void forget(RunningMounts.Entry node, RunningMounts running) {
     try {
-      running.remove(node);
+      running.remove(running.at(node.mountPoint()).filter(last -> !last.isRunning()).orElse(node));
+      Files.deleteIfExists(running.holderNote(node.mountPoint()));
     } catch (IOException e) {
       throw new CommandException(
           "cannot clean up after process " + node.pid() + ": " + Directories.reason(e), e);

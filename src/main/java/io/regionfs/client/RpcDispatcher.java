@@ -6,6 +6,7 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +23,7 @@ public final class RpcDispatcher implements RpcHandler {
   private volatile @Nullable RpcHandler recalls;
   private volatile @Nullable RpcHandler activity;
   private volatile @Nullable RpcHandler origins;
+  private final CompletableFuture<RpcHandler> connectedCache = new CompletableFuture<>();
 
   /**
    * @param keepsMetadata whether this process runs a metadata service
@@ -38,6 +40,18 @@ public final class RpcDispatcher implements RpcHandler {
 
   public void connectCache(RpcHandler handler) {
     recalls = handler;
+    connectedCache.complete(handler);
+  }
+
+  /**
+   * Recalls wait for {@link #connectCache}, because the kernel has cached what an earlier process
+   * gave it.
+   */
+  public void deferRecalls() {
+    recalls =
+        (request, responder) -> {
+          var unused = connectedCache.thenAccept(cache -> cache.handle(request, responder));
+        };
   }
 
   public void connectHome(RpcHandler handler) {

@@ -10,6 +10,7 @@ import io.regionfs.meta.RecallHandler;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.Resumption;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -42,16 +43,32 @@ public record Session(
       RpcDispatcher dispatcher,
       Membership.Identity identity,
       @Nullable String otherName) {
+    return join(transports, metadata, dispatcher, identity, otherName, null);
+  }
+
+  /**
+   * @param resumption what the node keeps of an earlier process; null: nothing
+   */
+  public static Session join(
+      Transports transports,
+      MetadataClient metadata,
+      RpcDispatcher dispatcher,
+      Membership.Identity identity,
+      @Nullable String otherName,
+      @Nullable Resumption resumption) {
     dispatcher.connectCache(transports.lifetimes().add("recalls", new RecallHandler(metadata)));
     try {
       return new Session(
-          transports, metadata, Membership.join(metadata, identity), identity.name());
+          transports, metadata, Membership.join(metadata, identity, resumption), identity.name());
     } catch (FsException e) {
       if (e.errno() != Errno.EEXIST || otherName == null) {
         throw e;
       }
       return new Session(
-          transports, metadata, Membership.join(metadata, identity.named(otherName)), otherName);
+          transports,
+          metadata,
+          Membership.join(metadata, identity.named(otherName), resumption),
+          otherName);
     }
   }
 

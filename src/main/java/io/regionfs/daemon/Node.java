@@ -53,6 +53,8 @@ import io.regionfs.replication.FileHomes;
 import io.regionfs.replication.HeldJournals;
 import io.regionfs.replication.JournalSessions;
 import io.regionfs.replication.Replicator;
+import io.regionfs.restart.HolderNote;
+import io.regionfs.restart.MountRecords;
 import io.regionfs.rpc.darpc.DarpcTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentStatus;
@@ -65,6 +67,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -96,6 +99,11 @@ public final class Node implements ServingProcess {
   private static final Duration COPY_TIMEOUT = Duration.ofSeconds(3);
 
   private final NodeOptions options;
+  private final Launch launch;
+
+  /** Null unless this node takes over the mount of an earlier process. */
+  private final @Nullable Succession succession;
+
   private final RpcDispatcher dispatcher;
   private final Lifetimes lifetimes = new Lifetimes();
   private @Nullable Session member;
@@ -106,6 +114,7 @@ public final class Node implements ServingProcess {
   private @Nullable Core core;
   private @Nullable FuseMount mount;
   private @Nullable Checkpointer checkpointer;
+  private @Nullable NodeRestarts restarts;
 
   /** Completes with the reason if another process has joined as this node. */
   private final CompletableFuture<String> replacement = new CompletableFuture<>();
@@ -113,7 +122,9 @@ public final class Node implements ServingProcess {
   /** Whether {@link #settle} has decided if the files are kept. */
   private boolean settled;
 
-  private Node(NodeOptions options) {
+  private Node(NodeOptions options, Launch launch, @Nullable Succession succession) {
+    this.launch = launch;
+    this.succession = succession;
     this.options = options;
     this.dispatcher = new RpcDispatcher(options.ownsCluster(), options.flags().readOnlyHost());
   }
@@ -123,18 +134,46 @@ public final class Node implements ServingProcess {
    *
    * @throws IOException or CommandException or FsException with a message for the user
    */
-  public static Node start(NodeOptions options) throws IOException, InterruptedException {
-    return start(options, true);
+  public static Node start(NodeOptions options, Launch launch)
+      throws IOException, InterruptedException {
+    return start(options, launch, true);
+  }
+
+  /**
+   * Starts a node that takes over the mount of an earlier process. If this fails, nothing is
+   * closed: the process must end, and leave everything to the next one.
+   *
+   * @param planned whether the earlier process still runs, and hands the mount over
+   */
+  public static Node succeed(NodeOptions options, Launch launch, boolean planned)
+      throws IOException, InterruptedException {
+    Succession succession = new Succession(options, planned, runningMounts());
+    try {
+      if (planned) {
+        succession.awaitHandover();
+      }
+      Node node = new Node(options, launch, succession);
+      node.dispatcher.deferRecalls();
+      node.open(true);
+      return node;
+    } catch (IOException | RuntimeException e) {
+      succession.failed(e);
+      throw e;
+    }
+  }
+
+  private static RunningMounts runningMounts() {
+    return new RunningMounts(Directories.makePrivate(Directories.ofThisProcess().runtime()));
   }
 
   /** Starts a node whose files are used by {@link #core}. It has no control socket either. */
   static Node startWithoutMount(NodeOptions options) throws IOException, InterruptedException {
-    return start(options, false);
+    return start(options, new Launch(List.of(), true, 0), false);
   }
 
-  private static Node start(NodeOptions options, boolean mounts)
+  private static Node start(NodeOptions options, Launch launch, boolean mounts)
       throws IOException, InterruptedException {
-    Node node = new Node(options);
+    Node node = new Node(options, launch, null);
     boolean started = false;
     try {
       node.open(mounts);
@@ -156,9 +195,9 @@ public final class Node implements ServingProcess {
       RegionFileSystem fileSystem,
       CacheControl caches) {
     /** Takes up the files that an earlier process of the node had exported or open. */
-    private void resume() {
+    private void resume(Collection<InodeId> stillUsed) {
       fileSystem.resumeExports();
-      fileSystem.resumeOpens(lent.stillUsed());
+      fileSystem.resumeOpens(stillUsed);
     }
   }
 
@@ -168,10 +207,16 @@ public final class Node implements ServingProcess {
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private void open(boolean mounts) throws IOException, InterruptedException {
-    RunningMounts running =
-        new RunningMounts(Directories.makePrivate(Directories.ofThisProcess().runtime()));
-    refuseIfMounted(running);
-    lifetimes.add("state lock", StateLock.take(options.stateDirectory()));
+    RunningMounts running = runningMounts();
+    if (succession == null) {
+      refuseIfMounted(running);
+    }
+    lifetimes.add(
+        "state lock",
+        succession == null ? StateLock.take(options.stateDirectory()) : succession.awaitEnd());
+    MountRecords records =
+        lifetimes.add(
+            "records", succession == null ? MountRecords.inMemory() : succession.inherit());
     NodeState state = NodeState.open(options, LentDirectory.base(options));
     Checkpointer checkpoints =
         lifetimes.add("checkpoint", Checkpointer.open(options, state, running));
@@ -182,22 +227,28 @@ public final class Node implements ServingProcess {
     Ports ports = openPorts(transports);
     MetadataClient metadata = openMetadata(transports, ports.calls().address(), registry, state);
     Session session = join(transports, metadata, state, ports);
+    records.requests().joinedAs(session.node());
 
     LentDirectory directory = prepareMemory(session, state, running, checkpoints);
     List<InetSocketAddress> replicas =
         options.ownsCluster() ? List.of(ports.calls().address()) : options.metadata();
     MetadataClient impatient = transports.metadata("status", replicas, STATUS_PATIENCE);
-    Home home = openHome(session, impatient, ports, directory, state);
+    Home home = openHome(session, impatient, ports, directory, state, records);
     lifetimes.add("membership", session);
     lifetimes.add("farewell", home.sealed::leave);
+    NodeRestarts next =
+        new NodeRestarts(options.listeningAt(ports.calls().address()), launch, records, running);
+    if (mounts) {
+      restarts = lifetimes.add("restarts", next);
+    }
     RegionFileSystem fileSystem = openFiles(session, home, directory);
     CacheControl caches = openCaches(session, home, replicas, state);
     core = new Core(session, ports, home.lent, home.remote, fileSystem, caches);
     if (!mounts) {
-      core.resume();
+      core.resume(home.lent.stillUsed());
       return;
     }
-    FuseMount mounted = mount(session, fileSystem, home.lent);
+    FuseMount mounted = mount(session, fileSystem, home.lent, next);
 
     RunningMounts.Entry entry = entry(running, directory);
     NodeParts parts =
@@ -213,7 +264,8 @@ public final class Node implements ServingProcess {
             mounted,
             caches,
             home.sealed.origins(),
-            entry);
+            entry,
+            next);
     new NodeAdministration(options, parts, replicas, impatient)
         .open(dispatcher, registry, () -> trouble(transports.fabric()));
     lifetimes.add("entry", () -> running.remove(entry));
@@ -291,7 +343,8 @@ public final class Node implements ServingProcess {
       MetadataClient impatient,
       Ports ports,
       LentDirectory directory,
-      NodeState state)
+      NodeState state,
+      MountRecords records)
       throws IOException {
     Membership joined = session.membership();
     MetadataClient metadata = session.metadata();
@@ -308,6 +361,7 @@ public final class Node implements ServingProcess {
             "lent memory",
             LentMemory.open(
                 directory.options(), fabric, ports.memory().address(), remote::newBuffer));
+    lent.recordAppendsIn(records.appends());
     lifetimes.add("fate of the memory", () -> settle(directory, lent, state));
     RemoteRegions copies =
         lifetimes.add(
@@ -425,18 +479,49 @@ public final class Node implements ServingProcess {
   }
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
-  private FuseMount mount(Session session, RegionFileSystem fileSystem, LentMemory lent)
+  private FuseMount mount(
+      Session session, RegionFileSystem fileSystem, LentMemory lent, NodeRestarts next)
       throws IOException, InterruptedException {
-    MountDirectory.make(options.mountPoint());
-    FuseMount mounted =
-        lifetimes.add(
-            "mount", FuseMount.mount(options.mountPoint(), fileSystem, options.fuseOptions()));
+    next.beforeMounting(fileSystem);
+    FuseMount mounted;
+    if (succession == null) {
+      MountDirectory.make(options.mountPoint());
+      mounted =
+          lifetimes.add(
+              "mount",
+              FuseMount.mount(
+                  options.mountPoint(),
+                  fileSystem,
+                  options.fuseOptions(),
+                  next.records(),
+                  options.flags().restart()));
+      next.mounted(mounted.handover());
+      remark = joined(remark, next.remark());
+    } else {
+      mounted = lifetimes.add("mount", succession.takeOver(fileSystem, session.metadata(), next));
+    }
     mount = mounted;
     unmountIfReplaced(mounted);
     session.limitLastCalls();
     lifetimes.add("last allowances", () -> lent.giveUpAfter(Session.LAST_CALLS));
-    core().resume();
+    core()
+        .resume(
+            succession == null
+                ? lent.stillUsed()
+                : lent.stillUsed().stream().filter(file -> mayBeWritten(session, file)).toList());
     return mounted;
+  }
+
+  /**
+   * For a file that programs use by passthrough. The earlier process had a write session if they
+   * can write it.
+   */
+  private static boolean mayBeWritten(Session session, InodeId file) {
+    try {
+      return session.metadata().attributes(file).atHome();
+    } catch (FsException e) {
+      return e.isOutcomeUnknown();
+    }
   }
 
   /** No other host would see what programs write here from then on. */
@@ -458,19 +543,30 @@ public final class Node implements ServingProcess {
       LentMemory lent,
       RemoteRegions others)
       throws IOException {
+    if (succession != null) {
+      succession.beforeReplay(journal);
+    }
     if (!readOnlyHost()) {
-      if (JournalReplay.run(
-          metadata.delegationService(),
-          joined.node(),
-          journal,
-          new DelegatedRegions(lent),
-          hosts -> JournalSessions.askToSend(others, joined.node(), hosts))) {
+      Runnable beforeReturn =
+          succession == null ? () -> {} : () -> succession.beforeReturningDirectories(joined);
+      boolean sent =
+          JournalReplay.run(
+              metadata.delegationService(),
+              joined.node(),
+              journal,
+              new DelegatedRegions(lent),
+              hosts -> JournalSessions.askToSend(others, joined.node(), hosts),
+              beforeReturn);
+      if (sent && succession == null) {
         joined.joinAgain();
       }
     } else if (JournalReplay.isAnyLeft(journal)) {
       throw new CommandException(
           "an earlier mount of this host made changes that the metadata service does not have yet:"
               + " mount once without read_only_host");
+    }
+    if (succession != null) {
+      succession.afterReplay(metadata, joined);
     }
   }
 
@@ -558,6 +654,12 @@ public final class Node implements ServingProcess {
               + ": unmount that one first: "
               + Program.command("umount", options.mountPoint()));
     }
+    if (HolderNote.read(running.holderNote(options.mountPoint())).isHeld()) {
+      throw new CommandException(
+          options.mountPoint()
+              + " is mounted already, and its process is being restarted: wait, or "
+              + Program.command("umount", options.mountPoint()));
+    }
   }
 
   /** Null: the address of the device that is found. */
@@ -588,7 +690,7 @@ public final class Node implements ServingProcess {
   }
 
   private Session join(Transports transports, MetadataClient metadata, NodeState state, Ports ports)
-      throws IOException {
+      throws IOException, InterruptedException {
     String name = options.name() == null ? Addresses.hostName() : options.name();
     String otherName = options.name() == null ? Membership.distinctName(name, state.key()) : null;
     // Only the process that has the state directory can reach a service of its own.
@@ -603,7 +705,14 @@ public final class Node implements ServingProcess {
             false,
             origin);
     try {
-      member = Session.join(transports, metadata, dispatcher, identity, otherName);
+      member =
+          Session.join(
+              transports,
+              metadata,
+              dispatcher,
+              identity,
+              otherName,
+              succession == null ? null : succession.beforeJoining(metadata));
       return member;
     } catch (FsException e) {
       if (e.errno() == Errno.EPERM) {
@@ -706,6 +815,9 @@ public final class Node implements ServingProcess {
   public void close() {
     if (checkpointer != null) {
       checkpointer.end();
+    }
+    if (restarts != null) {
+      lifetimes.add("records for a successor", restarts::end);
     }
     lifetimes.close();
     if (member != null) {

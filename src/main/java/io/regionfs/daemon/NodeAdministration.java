@@ -68,6 +68,7 @@ record NodeAdministration(
     NodeMetrics metrics = new NodeMetrics(registry);
     metrics.observe(session.name(), session.membership());
     metrics.observe(parts.mount());
+    metrics.observe(parts.restarts().records());
     metrics.observe(parts.lent(), parts.traffic());
     metrics.observe(session.metadata(), peers);
 
@@ -160,6 +161,8 @@ record NodeAdministration(
     return List.of(
         on(ControlCommand.STATUS, unused -> status.now()),
         on(ControlCommand.ACTIVITY, activity::now),
+        on(ControlCommand.RUNNING, unused -> parts.restarts().running()),
+        on(ControlCommand.RESTART, request -> parts.restarts().handOver(request, parts)),
         on(ControlCommand.REGION, regions::report),
         on(ControlCommand.CHECK_COPIES, regions::checkCopies),
         on(ControlCommand.QUOTA_SET, quotas::set),

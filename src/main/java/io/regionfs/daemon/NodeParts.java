@@ -24,4 +24,5 @@ record NodeParts(
     FuseMount mount,
     CacheControl caches,
     OriginFiles originFiles,
-    RunningMounts.Entry entry) {}
+    RunningMounts.Entry entry,
+    NodeRestarts restarts) {}

@@ -75,6 +75,7 @@ final class StatusReport {
         copies(health),
         homeCalls(),
         new NodeStatus.PageCache(cache.enabled(), cache.hits(), cache.misses(), cache.recalls()),
+        parts.restarts().status(),
         health.caches(),
         health.hotFiles(),
         answer.nodes(),

@@ -6,8 +6,8 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.RegionStat;
+import io.regionfs.model.RequestProgress;
 import java.time.Instant;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -139,8 +139,25 @@ public final class LayoutRegion implements Region {
 
   @Override
   public long append(TransferBuffer source, int position, int length) {
-    long id = ThreadLocalRandom.current().nextLong();
+    RequestProgress progress = RequestProgress.of(RequestProgress.Change.APPEND);
+    RequestProgress.Append earlier = progress.earlierAppend();
+    long made = earlier == null ? -1 : offsetOf(earlier);
+    if (made >= 0) {
+      return made;
+    }
+    long id = progress.appending(view.layout.version());
     return follow(Growth.AT_END, length, region -> region.append(source, position, length, id));
+  }
+
+  /** As {@link #findAppend}. Another layout may have a home that has not heard of the append. */
+  private long offsetOf(RequestProgress.Append append) {
+    long offset =
+        follow(region -> region.findAppend(append.id(), System.nanoTime() - append.since()));
+    if (offset < 0 && view.layout.version() != append.layoutVersion()) {
+      throw new FsException(
+          Errno.EIO, "file " + inode + " has other hosts since an append that may have been made");
+    }
+    return offset;
   }
 
   @Override

@@ -221,6 +221,11 @@ final class MultipartRegion implements Region {
   }
 
   @Override
+  public long findAppend(long id, long ageNanos) {
+    return parts.ask(FIRST, region -> region.findAppend(id, ageNanos));
+  }
+
+  @Override
   public RegionStat stat() {
     return Parts.sum(ofAll(Region::stat));
   }

@@ -64,6 +64,16 @@ public interface Region extends AutoCloseable {
   }
 
   /**
+   * The offset of an append that an earlier process of this node has begun; negative if it was not
+   * made. EIO if that cannot be known.
+   *
+   * @param ageNanos since the append began
+   */
+  default long findAppend(long id, long ageNanos) {
+    throw new FsException(Errno.EIO, "it is not known whether an append was made");
+  }
+
+  /**
    * Makes the size at least {@code size}. New bytes are zeros, for which there is no memory yet.
    */
   default void extend(long size) {

@@ -6,6 +6,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.proto.Append;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.CommitAppend;
+import io.regionfs.proto.FindAppend;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Reply;
@@ -49,7 +50,7 @@ final class RemoteAppender {
       if (reserved.getToken() == 0) {
         break;
       }
-      if (fill(reserved, length, local) && isCommitted(reserved, length)) {
+      if (fill(reserved, length, local) && isCommitted(reserved, length, id)) {
         return reserved.getOffset();
       }
     }
@@ -61,10 +62,33 @@ final class RemoteAppender {
     return region.untilAnswered(HomeCall.newBuilder().setReserveAppend(length), 0).getAppend();
   }
 
-  private boolean isCommitted(AppendReply reserved, long length) {
-    Reply committed = region.replyTo(commit(reserved.getToken(), length));
+  /** As {@link Region#findAppend}. EOPNOTSUPP if the home is of an older release. */
+  long find(long id, long ageNanos) {
+    FindAppend.Builder find = FindAppend.newBuilder().setId(id).setAgeNanos(ageNanos);
+    HomeReply reply = region.untilAnswered(HomeCall.newBuilder().setFindAppend(find));
+    return reply.hasAppend() ? reply.getAppend().getOffset() : -1;
+  }
+
+  /**
+   * Whether an earlier process of the home has committed the append, and ended before it answered.
+   */
+  private boolean wasCommitted(long id) {
+    try {
+      return id != 0 && find(id, 0) >= 0;
+    } catch (FsException e) {
+      if (e.errno() != Errno.EOPNOTSUPP) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  private boolean isCommitted(AppendReply reserved, long length, long id) {
+    HomeCall.Builder commit = commit(reserved.getToken(), length);
+    commit.getCommitAppendBuilder().setId(id);
+    Reply committed = region.replyTo(commit);
     if (committed.getErrno() == Errno.EAGAIN.code()) {
-      return false; // a truncation cut the range
+      return wasCommitted(id); // otherwise a truncation cut the range
     }
     HomeClient.granted(committed);
     return true;
@@ -217,7 +241,7 @@ final class RemoteAppender {
 
     @Override
     public long commit(long offset, long end, long id) {
-      ended = isCommitted(reserved, end - size());
+      ended = isCommitted(reserved, end - size(), id);
       if (!ended) {
         throw new FsException(Errno.EAGAIN, "the turn is over, or the region was cut");
       }

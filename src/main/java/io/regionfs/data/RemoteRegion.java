@@ -290,6 +290,17 @@ final class RemoteRegion implements Region {
   }
 
   @Override
+  public long findAppend(long id, long ageNanos) {
+    try {
+      return appender.find(id, ageNanos);
+    } catch (FsException e) {
+      throw e.errno() == Errno.EOPNOTSUPP
+          ? new FsException(Errno.EIO, "the home is too old to tell whether an append was made", e)
+          : e;
+    }
+  }
+
+  @Override
   public long copyFrom(Region source, long from, long to, long length) {
     if (!(source instanceof RemoteRegion other)) {
       return NOT_AT_HOME;

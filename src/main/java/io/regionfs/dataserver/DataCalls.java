@@ -17,6 +17,7 @@ import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.Append;
 import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.Expose;
+import io.regionfs.proto.FindAppend;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.ReadFiles;
@@ -28,6 +29,7 @@ import io.regionfs.replication.Backup;
 import io.regionfs.replication.PrimaryReplica;
 import io.regionfs.replication.WriteLeaseHolder;
 import io.regionfs.store.AppendLock;
+import io.regionfs.store.AppendLog;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.MappedChunk;
@@ -227,7 +229,10 @@ final class DataCalls {
       }
 
       case APPEND -> {
-        return append(region, call.getAppend());
+        return append(region, call.getAppend(), logFor(call));
+      }
+      case FIND_APPEND -> {
+        return findAppend(region, call.getFindAppend());
       }
       case RESERVE_APPEND -> {
         return reserve(region, call.getReserveAppend());
@@ -236,7 +241,7 @@ final class DataCalls {
         return HomeReplies.staged(memory.staging().take(call.getStage()));
       }
       case STORE -> {
-        return store(region, call.getStore());
+        return store(region, call.getStore(), logFor(call));
       }
       case COPY_FROM -> {
         return HomeReplies.offset(copies.copy(region, call.getCopyFrom()));
@@ -314,15 +319,35 @@ final class DataCalls {
     };
   }
 
-  private static Reply append(LentRegion region, Append ask) {
-    byte[] data = ask.getData().toByteArray();
-    return HomeReplies.append(append(region, data.length, sourceOf(data), ask.getId()));
+  /** A backup knows its appends itself, and may have to make them again. */
+  private AppendLog logFor(HomeCall call) {
+    return call.getCopy() == 0 ? memory.appends() : AppendLog.NONE;
   }
 
-  private static long append(LentRegion region, long length, MemoryBytes.Source source, long id) {
+  /** Takes the turn, so that the append is not in progress any more. */
+  private Reply findAppend(LentRegion region, FindAppend ask) {
+    region.changes().requireHome();
     takeTurn(region);
     try {
-      return length == 0 ? region.stat().size() : region.changes().append(length, source, id);
+      long offset = memory.appends().find(region, ask.getId(), ask.getAgeNanos());
+      return offset < 0 ? HomeReplies.DONE : HomeReplies.append(offset);
+    } finally {
+      region.appendTurn().leave();
+    }
+  }
+
+  private static Reply append(LentRegion region, Append ask, AppendLog log) {
+    byte[] data = ask.getData().toByteArray();
+    return HomeReplies.append(append(region, data.length, sourceOf(data), ask.getId(), log));
+  }
+
+  private static long append(
+      LentRegion region, long length, MemoryBytes.Source source, long id, AppendLog log) {
+    takeTurn(region);
+    try {
+      return length == 0
+          ? region.stat().size()
+          : log.once(region, id, length, () -> region.changes().append(length, source, id));
     } finally {
       region.appendTurn().leave();
     }
@@ -332,10 +357,10 @@ final class DataCalls {
     return (done, target, length) -> Memory.put(target, data, (int) done, (int) length);
   }
 
-  private Reply store(LentRegion region, Store ask) {
+  private Reply store(LentRegion region, Store ask, AppendLog log) {
     if (ask.getToken() == 0) {
       byte[] data = ask.getData().toByteArray();
-      return stored(region, ask, data.length, sourceOf(data));
+      return stored(region, ask, data.length, sourceOf(data), log);
     }
     Staging.Stage stage = memory.staging().claim(ask.getToken());
     boolean done = false;
@@ -344,7 +369,7 @@ final class DataCalls {
         throw new FsException(Errno.EINVAL, ask.getLength() + " bytes were not staged");
       }
       MemorySource source = new MemorySource(stage.memory().address());
-      Reply reply = stored(region, ask, ask.getLength(), source);
+      Reply reply = stored(region, ask, ask.getLength(), source, log);
       done = true;
       return reply;
     } finally {
@@ -357,12 +382,12 @@ final class DataCalls {
   }
 
   private static Reply stored(
-      LentRegion region, Store ask, long length, MemoryBytes.Source source) {
+      LentRegion region, Store ask, long length, MemoryBytes.Source source, AppendLog log) {
     long offset = ask.getOffset();
     if (ask.getEnd() != 0) {
-      offset = extend(region, ask, length, source);
+      offset = extend(region, ask, length, source, log);
     } else if (ask.getAppend()) {
-      offset = append(region, length, source, ask.getId());
+      offset = append(region, length, source, ask.getId(), log);
     } else if (ask.getRunsCount() > 0) {
       overwrite(region, ask, length, source);
     } else {
@@ -387,7 +412,8 @@ final class DataCalls {
             });
   }
 
-  private static long extend(LentRegion region, Store ask, long length, MemoryBytes.Source source) {
+  private static long extend(
+      LentRegion region, Store ask, long length, MemoryBytes.Source source, AppendLog log) {
     OffsetChecks.checkSize(ask.getEnd());
     Extension extension =
         new Extension(ask.getOffset(), runs(ask, length), ask.getEnd(), ask.getId());
@@ -397,7 +423,11 @@ final class DataCalls {
       var unused = region.appendTurn().resume(ask.getTurn());
     }
     try {
-      return withCopy(length, source, copy -> region.changes().extend(extension, copy));
+      return log.record(
+          region,
+          ask.getId(),
+          ask.getEnd(),
+          () -> withCopy(length, source, copy -> region.changes().extend(extension, copy)));
     } finally {
       region.appendTurn().leave();
     }
@@ -455,16 +485,27 @@ final class DataCalls {
     }
   }
 
-  private static void commit(LentRegion region, CommitAppend commit) {
+  private void commit(LentRegion region, CommitAppend commit) {
     AppendLock.Reservation reserved = region.appendTurn().resume(commit.getToken());
     try {
       long length = commit.getLength();
       if (length < 0 || length > reserved.length()) {
         throw new FsException(Errno.EINVAL, "more committed than reserved: " + length);
       }
-      if (length > 0 && !region.lentSlot().commit(reserved.epoch(), reserved.offset() + length)) {
-        throw new FsException(Errno.EAGAIN, "a truncation cut the reserved range: append again");
-      }
+      long end = reserved.offset() + length;
+      memory
+          .appends()
+          .record(
+              region,
+              commit.getId(),
+              end,
+              () -> {
+                if (length > 0 && !region.lentSlot().commit(reserved.epoch(), end)) {
+                  throw new FsException(
+                      Errno.EAGAIN, "a truncation cut the reserved range: append again");
+                }
+                return reserved.offset();
+              });
     } finally {
       region.appendTurn().leave();
     }

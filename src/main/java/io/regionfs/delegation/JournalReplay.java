@@ -45,11 +45,27 @@ public final class JournalReplay {
       OwnRegions regions,
       Predicate<List<NodeId>> askBackups)
       throws IOException {
+    return run(service, node, journal, regions, askBackups, () -> {});
+  }
+
+  /**
+   * @param beforeReturn runs when the service has the commands, and no other node can use the
+   *     directories yet
+   */
+  public static boolean run(
+      Service service,
+      NodeId node,
+      List<Path> journal,
+      OwnRegions regions,
+      Predicate<List<NodeId>> askBackups,
+      Runnable beforeReturn)
+      throws IOException {
     List<Delegated> left = CommandJournal.read(journal);
     boolean refused = false;
     for (Delegated.Builder batch : batches(left)) {
       refused |= send(service, batch.setAfterBackups(true)).getErrno() != 0;
     }
+    beforeReturn.run();
     boolean fromBackups = returnAll(service, node, askBackups, left.isEmpty() ? BACKUP_NANOS : 0);
     if (refused) {
       new RefusedJournal(service, node.value(), regions).salvage(left);
@@ -155,5 +171,11 @@ public final class JournalReplay {
   /** Whether {@link #run} has commands to send. */
   public static boolean isAnyLeft(List<Path> journal) {
     return journal.stream().map(Path::toFile).anyMatch(file -> file.length() > 0);
+  }
+
+  /** Whether {@link #run} would send the command with this number. */
+  public static boolean has(List<Path> journal, long id, long number) throws IOException {
+    return CommandJournal.read(journal).stream()
+        .anyMatch(one -> one.getJournal() == id && one.getFirst() == number);
   }
 }

@@ -1,6 +1,7 @@
 package io.regionfs.delegation;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.CommandProgress;
 import io.regionfs.meta.DelegatedDirectories;
 import io.regionfs.meta.DelegatedQuotas;
 import io.regionfs.meta.JournalBackups;
@@ -13,6 +14,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.RequestProgress;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Delegated;
@@ -514,7 +516,16 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     }
     boolean makes = reply.getErrno() == 0 && operation.getCreate().getOpenForWrite();
     Attributes replicated = makes ? makeRegion(built, reply) : null;
+    RequestProgress progress =
+        reply.getErrno() == 0 ? CommandProgress.of(operation) : RequestProgress.NONE;
+    progress.journaling(sender.journalId(), sender.nextCommand(), built.getNewInode());
     boolean kept = sender.keep(built);
+    // Before the lock is released, because the journal drops a command that is committed.
+    if (kept) {
+      progress.done(built.getNewInode());
+    } else {
+      progress.untraceable();
+    }
     long number = sender.add(built);
     List<FileLock> granted = names.granted();
     if (!granted.isEmpty()) {

@@ -7,6 +7,8 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.LockRanges;
+import io.regionfs.restart.LockRecords;
 import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +31,11 @@ final class FileLocks {
   /** Of the locks that were taken through this file and are held. */
   private volatile HeldLocks.State state = HeldLocks.State.NONE;
 
+  /** Null: no other process takes over these locks. Set before the first lock. */
+  private volatile @Nullable LockRecords records;
+
+  private volatile long handle;
+
   /** Has the kernel write back and drop a file's mapped pages, when a lock is taken or released. */
   interface PageRefresh {
     void refresh(InodeId inode);
@@ -41,6 +48,39 @@ final class FileLocks {
     this.metadata = metadata;
     this.table = table;
     this.pages = pages;
+  }
+
+  void recordIn(LockRecords lockRecords, long ownHandle) {
+    handle = ownHandle;
+    records = lockRecords;
+  }
+
+  /** See {@link OpenFile#resumeLock}. */
+  void resume(LockRequest lock, boolean lost) {
+    Holder holder = new Holder(inode, lock.owner(), lock.flock());
+    if (!table.taken(holder, lock, this, table.lease(), nodeLease.lost().getAsLong()) || lost) {
+      table.lost(holder);
+    }
+    recordTaken(lock);
+  }
+
+  private void recordTaken(LockRequest lock) {
+    LockRecords known = records;
+    if (known != null) {
+      LockRanges.Range range =
+          new LockRanges.Range(
+              lock.first(), lock.last(), lock.kind() == LockRequest.Kind.EXCLUSIVE);
+      known.taken(
+          new LockRecords.Lock(
+              handle, new LockRecords.Owner(inode, lock.owner(), lock.flock()), range, lock.pid()));
+    }
+  }
+
+  private void recordReleasing(Holder holder, long first, long last) {
+    LockRecords known = records;
+    if (known != null) {
+      known.releasing(new LockRecords.Owner(inode, holder.owner(), holder.flock()), first, last);
+    }
   }
 
   Set<Holder> holders() {
@@ -147,16 +187,19 @@ final class FileLocks {
     if (mapped) {
       pages.refresh(inode);
     }
+    recordTaken(request); // only now, because the next process would not refresh the pages for it
   }
 
   private void unlock(Holder holder, LockRequest request, boolean mapped) {
     if (!table.meets(holder, request.first(), request.last())) {
       return;
     }
-    if (!table.isLost(holder)) {
-      if (mapped) {
-        pages.refresh(inode);
-      }
+    boolean held = !table.isLost(holder);
+    if (held && mapped) {
+      pages.refresh(inode);
+    }
+    recordReleasing(holder, request.first(), request.last());
+    if (held) {
       metadata.unlock(inode, message(request));
     }
     table.given(holder, request.first(), request.last());
@@ -202,6 +245,7 @@ final class FileLocks {
    */
   private void end(Holder holder) {
     if (table.meets(holder, 0, Long.MAX_VALUE)) {
+      recordReleasing(holder, 0, Long.MAX_VALUE);
       if (!table.isLost(holder)) {
         metadata.endLocks(inode, holder.owner(), holder.flock());
       }

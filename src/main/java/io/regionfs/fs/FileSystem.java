@@ -83,6 +83,27 @@ public interface FileSystem {
    */
   OpenFile open(InodeId inode, int flags, Caller caller);
 
+  /**
+   * Opens a file again that the kernel has opened through an earlier process, even if it has no
+   * name any more.
+   *
+   * @param passed whether the kernel uses a backing file for it. Further opens do the same.
+   */
+  default OpenFile resume(InodeId inode, int flags, Caller caller, boolean passed) {
+    return open(inode, flags, caller);
+  }
+
+  /** Opens a file that an earlier process has made for the same request, even if it has no name. */
+  default OpenFile openCreated(InodeId inode, int flags, Caller caller) {
+    return open(inode, flags, caller);
+  }
+
+  /**
+   * An earlier process may have ended after it opened this file for its first write, and before it
+   * made the region.
+   */
+  default void completeFirstOpen(InodeId inode) {}
+
   /** Makes and opens a file. EEXIST if the name exists. */
   Created create(InodeId parent, Name name, int mode, int flags, Caller caller);
 

@@ -138,6 +138,15 @@ final class HeldLocks {
     }
   }
 
+  /** The locks of one holder were lost. */
+  synchronized void lost(Holder holder) {
+    Held own = find(holder);
+    if (own != null) {
+      own.lost = true;
+      own.files.forEach(this::judge);
+    }
+  }
+
   /** Of all locks in an inode that are held, through whichever file they were taken. */
   synchronized State of(InodeId inode) {
     Map<Holder, Held> all = held.get(inode);

@@ -8,6 +8,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.RegionStat;
+import io.regionfs.restart.LockRecords;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -130,6 +131,18 @@ public interface OpenFile extends AutoCloseable {
   default void changeUnderLocks(Runnable change) {
     change.run();
   }
+
+  /**
+   * From now on, changes of locks through this file are recorded under the kernel's handle of it.
+   */
+  default void recordLocks(LockRecords records, long handle) {}
+
+  /**
+   * Takes over a lock that was taken through this file in an earlier process. Makes no call.
+   *
+   * @param lost whether the service has dropped it meanwhile
+   */
+  default void resumeLock(LockRequest lock, boolean lost) {}
 
   /** A lock of another owner that conflicts with this one (F_GETLK); null if there is none. */
   default @Nullable LockRequest conflicting(LockRequest request) {

@@ -92,9 +92,10 @@ final class OpenInode {
    * Adds a local open. EISDIR or ELOOP if the inode is not a file. ENOENT if it has no name, unless
    * it is open here.
    *
+   * @param inherited whether an earlier process of this node had it open, so that it needs no name
    * @return false if this entry has been retired: the caller has to use a new one
    */
-  boolean open(boolean write) {
+  boolean open(boolean write, boolean inherited) {
     lockInterruptibly();
     try {
       if (retired) {
@@ -111,7 +112,7 @@ final class OpenInode {
       if (write) {
         joinedWriters = wrote || (told != null && told.atHome());
       }
-      if (opens == 0 && told != null && told.links() == 0) {
+      if (opens == 0 && !inherited && told != null && told.links() == 0) {
         throw new FsException(Errno.ENOENT, "inode " + id + " has no name any more");
       }
       accessTime.seen(told != null ? told : metadata.leasedAttributes(id));
@@ -495,6 +496,16 @@ final class OpenInode {
 
   void sizeOutdated(boolean now) {
     sizeOutdated = now;
+  }
+
+  /** See {@link OpenRegion#resumePassing}. */
+  void resumePassing(boolean passed) {
+    lock.lock();
+    try {
+      region.resumePassing(passed);
+    } finally {
+      lock.unlock();
+    }
   }
 
   /** The pages that the kernel keeps for mappings. */

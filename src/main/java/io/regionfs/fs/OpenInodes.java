@@ -67,11 +67,19 @@ final class OpenInodes implements AutoCloseable {
   /** Opens a file. EISDIR or ELOOP if the inode is not a file. */
   @MustBeClosed
   Hold open(InodeId id, boolean write) {
+    return open(id, write, false);
+  }
+
+  /**
+   * @param inherited see {@link OpenInode#open}
+   */
+  @MustBeClosed
+  Hold open(InodeId id, boolean write, boolean inherited) {
     while (true) {
       OpenInode inode = table.computeIfAbsent(id, this::entry);
       boolean opened;
       try {
-        opened = inode.open(write);
+        opened = inode.open(write, inherited);
       } catch (RuntimeException e) {
         abandon(inode, e);
         throw e;

@@ -365,6 +365,18 @@ final class OpenRegion {
     return passed;
   }
 
+  /** Takes over the decision of an earlier process, to which the kernel keeps. */
+  void resumePassing(boolean wasPassed) {
+    if (!passingDecided) {
+      passingDecided = true;
+      try {
+        passed = wasPassed ? backingFile() : null;
+      } catch (FsException e) {
+        LOG.debug("inode {} is passed through without its region: {}", id, e.getMessage());
+      }
+    }
+  }
+
   private boolean mayPassThrough(boolean write) {
     return sealed != null
         ? policy.allowsSealed()

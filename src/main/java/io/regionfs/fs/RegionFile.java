@@ -11,6 +11,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.RegionStat;
+import io.regionfs.restart.LockRecords;
 import java.time.Instant;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -247,6 +248,16 @@ final class RegionFile implements OpenFile {
       hold.inode().register();
     }
     locks.lock(request, wait, backing() == null);
+  }
+
+  @Override
+  public void recordLocks(LockRecords records, long handle) {
+    locks.recordIn(records, handle);
+  }
+
+  @Override
+  public void resumeLock(LockRequest lock, boolean lost) {
+    locks.resume(lock, lost);
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.regionfs.fs;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
+import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.pages.InodePages;
@@ -252,6 +253,52 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       }
     }
     return file;
+  }
+
+  @Override
+  @SuppressWarnings("MustBeClosed") // closed by the file
+  public OpenFile resume(InodeId inode, int flags, Caller caller, boolean passed) {
+    OpenFlags wanted = OpenFlags.of(flags);
+    OpenInodes.Hold hold = inodes.open(inode, wanted.write(), true);
+    hold.inode().resumePassing(passed);
+    if (!passed) {
+      boolean unused = hold.inode().pages().giveWithoutTwins(); // the kernel may have pages
+    }
+    return file(hold, wanted, false, caller);
+  }
+
+  @Override
+  @SuppressWarnings("MustBeClosed") // closed by the file
+  public OpenFile openCreated(InodeId inode, int flags, Caller caller) {
+    OpenFlags wanted = OpenFlags.of(flags);
+    completeFirstOpen(inode);
+    return file(inodes.open(inode, wanted.write(), true), wanted, false, caller);
+  }
+
+  @Override
+  public void completeFirstOpen(InodeId inode) {
+    Attributes file = metadata.attributes(inode);
+    if (file.type() == FileType.FILE && file.atHome() && file.size() == 0) {
+      try (Region region = regions.open(inode, file.layout(), true)) {
+        region.noEarlierThan(file.ctime());
+        if (file.layout().wanted() > 1) {
+          regions.keepCopies(inode, file.layout(), file.layout().wanted());
+        }
+      }
+    }
+  }
+
+  /** What keeps the twins of mapped pages. */
+  public TwinEvictor twins() {
+    return keeper;
+  }
+
+  /** Takes over a twin of an earlier process, if its file has been opened again for writing. */
+  public void resumeTwin(InodeId inode, long page, long bytes, int zeroedFrom) {
+    InodePages pages = inodes.pages(inode);
+    if (pages != null && pages.isWritable()) {
+      pages.inherit(page, bytes, zeroedFrom);
+    }
   }
 
   @SuppressWarnings("MustBeClosed") // closed by the file

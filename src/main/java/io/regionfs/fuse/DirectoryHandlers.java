@@ -13,6 +13,9 @@ import io.regionfs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fuse.protocol.RequestLayout.Read;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import io.regionfs.restart.HandleRecords;
+import java.util.HashMap;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Handles requests about open directories. {@link #close} closes those that are still open. */
@@ -20,9 +23,12 @@ final class DirectoryHandlers implements AutoCloseable {
   private final FileSystem fileSystem;
   private final KernelCaches caches;
   private final ListingThreads threads;
+  private final HandleRecords records;
   private final HandleTable<OpenDirectory> directories = new HandleTable<>();
 
-  DirectoryHandlers(FileSystem fileSystem, KernelCaches caches, ListingThreads threads) {
+  DirectoryHandlers(
+      FileSystem fileSystem, KernelCaches caches, ListingThreads threads, HandleRecords records) {
+    this.records = records;
     this.fileSystem = fileSystem;
     this.caches = caches;
     this.threads = threads;
@@ -31,10 +37,57 @@ final class DirectoryHandlers implements AutoCloseable {
   void opendir(Request in, Reply out) {
     int at = ReplyLayout.Header.BYTES;
     long handle = directories.add(fileSystem.openDirectory(in.node()));
+    records.opened(new HandleRecords.Directory(handle, in.node(), in.number()));
     out.int64(at + Open.HANDLE, handle);
     out.int64(at + Open.FLAGS, 0);
     if (!out.send(at + Open.BYTES)) {
-      directories.remove(handle).close();
+      release(handle);
+    }
+  }
+
+  /** Takes over the handles of an earlier process. */
+  void restore() {
+    Map<Long, OpenDirectory> handles = new HashMap<>();
+    records
+        .directories()
+        .forEach(known -> handles.put(known.handle(), new Inherited(known.inode())));
+    directories.restore(handles, records.lastHandleCount());
+  }
+
+  void release(long handle) {
+    OpenDirectory directory = directories.remove(handle);
+    records.closedDirectory(handle);
+    directory.close();
+  }
+
+  /**
+   * A directory of an earlier process. It is opened when it is listed. The kernel sends one listing
+   * of it at a time.
+   */
+  private final class Inherited implements OpenDirectory {
+    private final InodeId inode;
+    private volatile @Nullable OpenDirectory opened;
+
+    Inherited(InodeId inode) {
+      this.inode = inode;
+    }
+
+    @Override
+    public void list(long afterCookie, Receiver receiver) {
+      OpenDirectory directory = opened;
+      if (directory == null) {
+        directory = fileSystem.openDirectory(inode);
+        opened = directory;
+      }
+      directory.list(afterCookie, receiver);
+    }
+
+    @Override
+    public void close() {
+      OpenDirectory directory = opened;
+      if (directory != null) {
+        directory.close();
+      }
     }
   }
 
@@ -63,7 +116,7 @@ final class DirectoryHandlers implements AutoCloseable {
   }
 
   void releasedir(Request in, Reply out) {
-    directories.remove(in.int64(Handle.HANDLE)).close();
+    release(in.int64(Handle.HANDLE));
     out.send();
   }
 

@@ -1,6 +1,7 @@
 package io.regionfs.fuse;
 
 import io.regionfs.fs.FileSystem;
+import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.protocol.Opcode;
@@ -11,8 +12,13 @@ import io.regionfs.fuse.protocol.RequestLayout.Interrupt;
 import io.regionfs.fuse.transport.Interrupts;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.RequestProgress;
+import io.regionfs.restart.HandleRecords;
+import io.regionfs.restart.MountRecords;
+import io.regionfs.restart.RequestRecords;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,6 +43,8 @@ final class Dispatcher implements AutoCloseable {
   private final EstaleRetries retries;
   private final SharedCreates creates;
   private final PathWalks walks;
+  private final MountRecords records;
+  private final ResentRequests resent;
   private final @Nullable RootSquash rootSquash;
 
   /**
@@ -49,7 +57,9 @@ final class Dispatcher implements AutoCloseable {
       KernelCaches caches,
       PassThrough passThrough,
       Interrupts interrupts,
-      boolean squashRoot) {
+      boolean squashRoot,
+      MountRecords records) {
+    this.records = records;
     this.fileSystem = fileSystem;
     this.rootSquash = squashRoot ? new RootSquash(fileSystem, caches::isRefreshing) : null;
     this.retries = new EstaleRetries(fileSystem);
@@ -60,12 +70,20 @@ final class Dispatcher implements AutoCloseable {
     this.creates = new SharedCreates(fileSystem, entries, retries);
     FailedWrites failedWrites = new FailedWrites();
     this.inodes = new InodeHandlers(fileSystem, caches, retries, failedWrites);
-    this.files = new FileHandlers(fileSystem, caches, entries, passThrough, failedWrites);
+    this.files = new FileHandlers(fileSystem, caches, entries, passThrough, failedWrites, records);
     this.newFiles = new CreateHandlers(fileSystem, caches, files);
-    this.directories = new DirectoryHandlers(fileSystem, caches, listers);
+    this.directories = new DirectoryHandlers(fileSystem, caches, listers, records.handles());
     this.xattrs = new XattrHandlers(fileSystem, caches);
     this.locks = new LockHandlers(files, interrupts);
     this.interrupts = interrupts;
+    this.resent =
+        new ResentRequests(fileSystem, entries, files, directories, xattrs, records.handles());
+  }
+
+  /** Takes over the handles of an earlier process. Called before the first request. */
+  void restore(Map<HandleRecords.File, OpenFile> reopened) {
+    files.restore(reopened);
+    directories.restore();
   }
 
   /** Programs can use the mount from now on. */
@@ -81,8 +99,19 @@ final class Dispatcher implements AutoCloseable {
     }
     int opcode = in.opcode();
     out.begin(in.unique());
+    RequestProgress.Change change = ResentRequests.changeOf(in);
+    try (RequestRecords.Progress progress =
+        change == null ? null : records.requests().begin(in.number(), change)) {
+      serve(opcode, in, out, progress);
+    }
+  }
+
+  private void serve(
+      int opcode, Request in, Reply out, RequestRecords.@Nullable Progress progress) {
     try {
-      retrying(opcode, in, out);
+      if (!in.isResent() || !resent.answers(in, out, progress)) {
+        retrying(opcode, in, out);
+      }
       if (!out.settled() && wantsReply(opcode)) {
         LOG.error("Request {} (opcode {}) was left without a reply: EIO", in.unique(), opcode);
         out.error(Errno.EIO);
@@ -182,7 +211,7 @@ final class Dispatcher implements AutoCloseable {
       case Opcode.READDIRPLUS -> directories.readdirplus(in, out, rootSquash == null);
       case Opcode.RELEASEDIR -> directories.releasedir(in, out);
       case Opcode.FSYNCDIR -> directories.fsyncdir(in, out);
-      case Opcode.SETXATTR -> xattrs.setxattr(in, out);
+      case Opcode.SETXATTR -> xattrs.setxattr(in, out, false);
       case Opcode.GETXATTR -> xattrs.getxattr(in, out);
       case Opcode.LISTXATTR -> xattrs.listxattr(in, out);
       case Opcode.REMOVEXATTR -> xattrs.removexattr(in, out);

@@ -32,7 +32,12 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.posix.Capabilities;
 import io.regionfs.posix.LibC;
+import io.regionfs.restart.HandleRecords;
+import io.regionfs.restart.MountRecords;
 import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Handles requests about open files. {@link #close} closes those that are still open. */
@@ -58,6 +63,7 @@ final class FileHandlers implements AutoCloseable {
   private final EntryReplies entries;
   private final PassThrough passThrough;
   private final FailedWrites failedWrites;
+  private final MountRecords records;
   private final DirectSplices splices = new DirectSplices();
   private final HandleTable<Opened> files = new HandleTable<>();
 
@@ -65,8 +71,12 @@ final class FileHandlers implements AutoCloseable {
    * @param backing the file that the kernel may use itself; null if there is none
    * @param pages why the kernel reads pages of the file
    * @param cache null if the file is passed through, or the page cache is off
+   * @param inheritedId under which the kernel got the backing file from an earlier process, or none
    */
   private record Opened(
+      InodeId inode,
+      int flags,
+      int inheritedId,
       OpenFile file,
       @Nullable BackingFile backing,
       DirectSplices.Pages pages,
@@ -84,7 +94,9 @@ final class FileHandlers implements AutoCloseable {
       KernelCaches caches,
       EntryReplies entries,
       PassThrough passThrough,
-      FailedWrites failedWrites) {
+      FailedWrites failedWrites,
+      MountRecords records) {
+    this.records = records;
     this.fileSystem = fileSystem;
     this.caches = caches;
     this.entries = entries;
@@ -103,7 +115,7 @@ final class FileHandlers implements AutoCloseable {
     int flags = kills ? open | FileSystem.OPEN_KILLS : open;
     OpenFile file = fileSystem.open(in.node(), flags, in.caller());
     boolean unused =
-        sendOpened(out, ReplyLayout.Header.BYTES, opened(in.node(), file, flags, in.thread()));
+        sendOpened(in, out, ReplyLayout.Header.BYTES, opened(in.node(), file, flags, in.thread()));
   }
 
   /** The open file through which a SETATTR request changes the size; null if there is none. */
@@ -120,18 +132,30 @@ final class FileHandlers implements AutoCloseable {
     int flags = in.int32(Create.FLAGS) | LibC.O_DIRECT; // there is nothing to cache yet
     Opened opened = opened(created.attributes().inode(), created.file(), flags, in.thread());
     entries.sendCreated(
-        out, in.node(), name, mark, created.attributes(), () -> sendOpened(out, Entry.END, opened));
+        out,
+        in.node(),
+        name,
+        mark,
+        created.attributes(),
+        () -> sendOpened(in, out, Entry.END, opened));
   }
 
-  private boolean sendOpened(Reply out, int at, Opened opened) {
-    int id = opened.backing == null ? PassThrough.NONE : passThrough.acquire(opened.backing);
+  private boolean sendOpened(Request in, Reply out, int at, Opened opened) {
+    int id = opened.backing == null ? opened.inheritedId : passThrough.acquire(opened.backing);
     long handle = files.add(opened);
+    boolean cached = opened.cache != null && opened.cache.isCached();
+    records
+        .handles()
+        .opened(
+            new HandleRecords.File(
+                handle, opened.inode, in.number(), opened.flags, id, cached, in.thread()));
+    opened.file.recordLocks(records.locks(), handle);
     out.int64(at + ReplyLayout.Open.HANDLE, handle);
     out.int32(at + ReplyLayout.Open.FLAGS, id == PassThrough.NONE ? served(opened) : PASSED);
     out.int32(at + ReplyLayout.Open.BACKING_ID, id);
     boolean sent = out.send(at + ReplyLayout.Open.BYTES);
     if (!sent) {
-      close(files.remove(handle)); // the kernel knows no handle, so it will not release it
+      release(handle); // the kernel knows no handle, so it will not release it
     }
     return sent;
   }
@@ -146,18 +170,55 @@ final class FileHandlers implements AutoCloseable {
   private Opened opened(InodeId inode, OpenFile file, int flags, int thread) {
     try {
       BackingFile backing = file.backing();
+      int inheritedId = passThrough.join(inode);
+      boolean passed = backing != null || inheritedId != PassThrough.NONE;
       return new Opened(
+          inode,
+          flags,
+          inheritedId,
           file,
-          backing,
+          inheritedId == PassThrough.NONE ? backing : null,
           new DirectSplices.Pages(),
-          backing == null ? caches.pageCache().open(inode, file, flags, thread) : null);
+          passed ? null : caches.pageCache().open(inode, file, flags, thread));
     } catch (RuntimeException e) {
       file.close();
       throw e;
     }
   }
 
+  /** Takes over the handles of an earlier process, whose files have been opened again. */
+  void restore(Map<HandleRecords.File, OpenFile> reopened) {
+    passThrough.inherit(List.copyOf(reopened.keySet()));
+    Map<Long, Opened> handles = new HashMap<>();
+    reopened.forEach(
+        (known, file) -> {
+          file.recordLocks(records.locks(), known.handle());
+          PageCache.Descriptor cache =
+              known.backingId() == PassThrough.NONE ? caches.pageCache().resume(known, file) : null;
+          handles.put(
+              known.handle(),
+              new Opened(
+                  known.inode(),
+                  known.flags(),
+                  known.backingId(),
+                  file,
+                  null,
+                  new DirectSplices.Pages(),
+                  cache));
+        });
+    files.restore(handles, records.handles().lastHandleCount());
+  }
+
+  void release(long handle) {
+    Opened opened = files.remove(handle);
+    records.handles().closedFile(handle);
+    close(opened);
+  }
+
   private void close(Opened opened) {
+    if (opened.inheritedId != PassThrough.NONE) {
+      passThrough.leave(opened.inode);
+    }
     if (opened.backing != null) {
       passThrough.release(opened.backing);
     }
@@ -294,7 +355,7 @@ final class FileHandlers implements AutoCloseable {
   void release(Request in, Reply out) {
     long handle = in.int64(Handle.HANDLE);
     failedWrites.released(handle);
-    close(files.remove(handle));
+    release(handle);
     out.send();
   }
 

@@ -3,8 +3,10 @@ package io.regionfs.fuse;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.activity.MountActivity;
+import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.protocol.FuseChannel;
+import io.regionfs.fuse.transport.DeviceChannel;
 import io.regionfs.fuse.transport.DeviceRequestLoop;
 import io.regionfs.fuse.transport.RequestLoop;
 import io.regionfs.fuse.transport.RingRequestLoop;
@@ -14,11 +16,14 @@ import io.regionfs.fuse.transport.StoppableChannel;
 import io.regionfs.fuse.transport.Transport;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountTable;
+import io.regionfs.restart.LockRecords;
+import io.regionfs.restart.MountRecords;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -43,30 +48,51 @@ public final class FuseMount implements AutoCloseable {
 
   private final Path mountPoint;
   private final String device;
-  private final FuseSession session;
+
+  /** Closes the connection. */
+  private final Runnable disconnect;
+
   private final ScheduledThreadPoolExecutor clock;
   private final TransportChoice transport;
   private final RequestLoop requestLoop;
   private final RequestService service;
-  private final AbortGuard guard = new AbortGuard();
+  private final MountHandover handover;
   private @Nullable TransportReview review;
   private boolean closed;
 
+  /** A connection whose INIT has been answered. */
+  private record Connection(int fd, String device, TransportChoice transport, Runnable close) {}
+
   private FuseMount(
       Path mountPoint,
-      String device,
-      FuseSession session,
-      TransportChoice transport,
-      RequestLoop requestLoop,
-      RequestService service,
-      ScheduledThreadPoolExecutor clock) {
+      Connection connection,
+      FileSystem fileSystem,
+      FuseOptions options,
+      MountRecords records)
+      throws IOException {
     this.mountPoint = mountPoint;
-    this.device = device;
-    this.session = session;
-    this.transport = transport;
-    this.requestLoop = requestLoop;
-    this.service = service;
-    this.clock = clock;
+    this.device = connection.device;
+    this.disconnect = connection.close;
+    this.transport = connection.transport;
+    this.clock = newClock();
+    int fd = connection.fd;
+    int threads = options.maxThreads();
+    FuseChannel channel =
+        switch (transport.transport()) {
+          case URING -> new StoppableChannel(fd);
+          case SPIN -> new SpinningChannel(fd);
+          default -> new DeviceChannel(fd);
+        };
+    this.service = new RequestService(channel, fileSystem, clock, options.squashRoot(), records);
+    if (options.pageCache()) {
+      service.pageCache().enable();
+    }
+    this.requestLoop =
+        channel instanceof StoppableChannel rings
+            ? new RingRequestLoop(
+                fd, rings, mountPoint, service, fileSystem::newBuffer, clock, threads)
+            : new DeviceRequestLoop(channel, service, fileSystem::newBuffer, clock, threads);
+    this.handover = new MountHandover(fd, service, records, transport.transport());
   }
 
   /**
@@ -80,12 +106,41 @@ public final class FuseMount implements AutoCloseable {
   @SuppressWarnings("MustBeClosedChecker") // the caller closes it
   public static FuseMount mount(Path directory, FileSystem fileSystem, FuseOptions options)
       throws IOException {
+    MountRecords records = MountRecords.inMemory();
+    try {
+      FuseMount mount = mount(directory, fileSystem, options, records, false);
+      var unused = mount.ended().thenRun(records::close);
+      return mount;
+    } catch (IOException e) {
+      records.close();
+      throw e;
+    }
+  }
+
+  /**
+   * The same for a mount that another process may take over.
+   *
+   * @param records the caller closes them, after this mount
+   * @param afterCrash whether it may do so at any moment
+   */
+  @MustBeClosed
+  @SuppressWarnings("MustBeClosedChecker") // the caller closes it
+  public static FuseMount mount(
+      Path directory,
+      FileSystem fileSystem,
+      FuseOptions options,
+      MountRecords records,
+      boolean afterCrash)
+      throws IOException {
     Path mountPoint = MountPoint.prepare(directory, options);
     PagesLimit.raise();
     TransportSelection selection = new TransportSelection(fileSystem, options);
     TransportChoice transport = selection.choose();
+    if (afterCrash && transport.transport() == Transport.URING) {
+      transport = new TransportChoice(Transport.THREADS, "io_uring does not outlive a process");
+    }
     try {
-      FuseMount mount = mount(mountPoint, fileSystem, options, transport);
+      FuseMount mount = mount(mountPoint, fileSystem, options, transport, records, afterCrash);
       if (selection.isMeasured()) {
         mount.reviewTransport(selection);
       }
@@ -94,49 +149,50 @@ public final class FuseMount implements AutoCloseable {
       LOG.warn("No FUSE over io_uring: {}", e.getMessage());
       TransportChoice threads =
           new TransportChoice(Transport.THREADS, String.valueOf(e.getMessage()));
-      return mount(mountPoint, fileSystem, options, threads);
+      return mount(mountPoint, fileSystem, options, threads, records, afterCrash);
     }
   }
 
   @MustBeClosed
   private static FuseMount mount(
-      Path mountPoint, FileSystem fileSystem, FuseOptions options, TransportChoice transport)
+      Path mountPoint,
+      FileSystem fileSystem,
+      FuseOptions options,
+      TransportChoice transport,
+      MountRecords records,
+      boolean afterCrash)
       throws IOException {
     FuseSession session = agree(mountPoint, fileSystem, options, transport.transport());
-    ScheduledThreadPoolExecutor clock = newClock();
-    int threads = options.maxThreads();
-    int fd = session.descriptor();
-    FuseChannel channel =
-        switch (transport.transport()) {
-          case URING -> new StoppableChannel(fd);
-          case SPIN -> new SpinningChannel(fd);
-          default -> session.channel();
-        };
-    RequestService service;
+    FuseMount mount;
     try {
-      service = new RequestService(channel, fileSystem, clock, options.squashRoot());
-    } catch (RuntimeException e) {
+      mount =
+          new FuseMount(
+              mountPoint,
+              new Connection(session.descriptor(), deviceAt(mountPoint), transport, session::close),
+              fileSystem,
+              options,
+              records);
+    } catch (IOException | RuntimeException e) {
       MountDetacher.detach(mountPoint); // nobody would answer, so every program would hang in it
       session.close();
-      clock.shutdownNow();
       throw e;
     }
-    if (options.pageCache()) {
-      service.pageCache().enable();
-    }
-    RequestLoop requestLoop =
-        channel instanceof StoppableChannel rings
-            ? new RingRequestLoop(
-                fd, rings, mountPoint, service, fileSystem::newBuffer, clock, threads)
-            : new DeviceRequestLoop(channel, service, fileSystem::newBuffer, clock, threads);
-    FuseMount mount =
-        new FuseMount(
-            mountPoint, deviceAt(mountPoint), session, transport, requestLoop, service, clock);
     try {
-      requestLoop.start();
+      InitReply agreed = session.agreement();
+      if (afterCrash && agreed.resends()) {
+        mount.handover.expectCrashes();
+      }
+      mount.requestLoop.start();
+      records.connected(
+          new MountRecords.Connection(
+              mount.device,
+              agreed.agreed(),
+              agreed.resends(),
+              mount.service.caches().dropsNames(),
+              transport.transport() == Transport.SPIN));
       mount.awaitFirstAnswer();
-      service.mountedAt(mountPoint);
-      mount.guard.start(mount.device);
+      mount.service.mountedAt(mountPoint);
+      mount.handover.guard(mount.device);
       ReadAhead.raise(mount.device);
       DirtyPages.raise(mount.device);
     } catch (IOException | RuntimeException e) {
@@ -145,6 +201,75 @@ public final class FuseMount implements AutoCloseable {
     }
     LOG.info("Mounted on {}, requests come by {}", mountPoint, transport);
     return mount;
+  }
+
+  /** The last steps before a mount that is taken over is served. */
+  public interface Takeover {
+    /** The descriptor of the connection, which the mount closes. */
+    int descriptor();
+
+    /** The owners whose locks the metadata service has dropped. */
+    Set<LockRecords.Owner> lostLocks();
+
+    /** Whether yet another process may take over at any moment. */
+    boolean expectsCrashes();
+
+    /** The files are open again. Requests are served next. */
+    void reopened(MountHandover handover) throws IOException;
+  }
+
+  /**
+   * Takes over the mount of a process that has ended. If this fails, this process must end without
+   * closing anything, so that another one can try.
+   *
+   * @param records that this process has inherited
+   */
+  @MustBeClosed
+  public static FuseMount takeOver(
+      Path mountPoint,
+      FileSystem fileSystem,
+      FuseOptions options,
+      MountRecords records,
+      Takeover takeover)
+      throws IOException, InterruptedException {
+    MountRecords.Connection agreed = records.connection();
+    int fd = takeover.descriptor();
+    DeviceChannel device = new DeviceChannel(fd);
+    device.block();
+    TransportChoice transport =
+        new TransportChoice(
+            agreed.spins() ? Transport.SPIN : Transport.THREADS, "as before the restart");
+    FuseMount mount =
+        new FuseMount(
+            mountPoint,
+            new Connection(fd, agreed.device(), transport, () -> LibC.INSTANCE.close(fd)),
+            fileSystem,
+            options.withPageCache((agreed.flags() & InitReply.AUTO_INVAL_DATA) != 0),
+            records);
+    KernelCaches caches = mount.service.caches();
+    caches.inherit(agreed.dropsNames());
+    if (takeover.expectsCrashes()) {
+      mount.handover.expectCrashes();
+    }
+    InheritedFiles inherited = InheritedFiles.reopen(fileSystem, records.handles());
+    mount.service.restore(inherited);
+    inherited.resumeLocks(records.locks(), takeover.lostLocks());
+    takeover.reopened(mount.handover);
+    mount.service.mountedAt(mountPoint);
+    int refusal = UnansweredRequests.resend(device);
+    mount.requestLoop.start();
+    if (refusal == 0) {
+      DaemonThreads.start(() -> inherited.refresh(caches), "fuse-inherited");
+      LOG.info(
+          "Took over the mount on {}, with {} open files", mountPoint, inherited.files().size());
+    } else {
+      LOG.info("The mount on {} has ended meanwhile (errno {})", mountPoint, refusal);
+    }
+    return mount;
+  }
+
+  public MountHandover handover() {
+    return handover;
   }
 
   private synchronized void reviewTransport(TransportSelection selection) {
@@ -295,14 +420,14 @@ public final class FuseMount implements AutoCloseable {
     clock.shutdownNow();
     service.interrupts().interruptAll();
     if (requestLoop.join(JOIN)) {
-      session.close();
+      disconnect.run();
       LOG.info("Unmounted {}", mountPoint);
     } else {
       // The descriptor stays open. If it were closed, another file could get its number while a
       // thread still uses it.
       LOG.warn("{} operations on {} do not end", requestLoop.busy(), mountPoint);
     }
-    guard.close();
+    handover.close();
     healBeneath();
   }
 

@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
 import jnr.ffi.Struct;
@@ -111,6 +112,11 @@ final class FuseSession implements AutoCloseable {
     };
   }
 
+  /** The answer to INIT, after {@link #handshake}. */
+  InitReply agreement() {
+    return Objects.requireNonNull(offer);
+  }
+
   /** The descriptor of /dev/fuse, which is closed with this object. */
   int descriptor() {
     return fd;
@@ -186,7 +192,7 @@ final class FuseSession implements AutoCloseable {
   }
 
   /** A buffer from the C heap. */
-  private static final class NativeBuffer implements TransferBuffer {
+  static final class NativeBuffer implements TransferBuffer {
     private final long address;
     private final int capacity;
 

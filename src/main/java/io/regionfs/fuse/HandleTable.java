@@ -6,6 +6,7 @@ import io.regionfs.model.FsException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,6 +53,25 @@ final class HandleTable<T> {
     current[slot] = new Entry<>(handle, value);
     slots = current; // this volatile write also publishes the slot
     return handle;
+  }
+
+  /**
+   * Fills the empty table with what an earlier process had open.
+   *
+   * @param lastCount the largest counter that it has used
+   */
+  synchronized void restore(Map<Long, T> values, long lastCount) {
+    count = lastCount;
+    used = values.keySet().stream().mapToInt(handle -> handle.intValue() + 1).max().orElse(0);
+    @Nullable Entry<T>[] restored = newSlots(Math.max(slots.length, used));
+    values.forEach((handle, value) -> restored[handle.intValue()] = new Entry<>(handle, value));
+    free = new int[restored.length];
+    for (int slot = 0; slot < used; slot++) {
+      if (restored[slot] == null) {
+        free[freeCount++] = slot;
+      }
+    }
+    slots = restored;
   }
 
   /** EBADF if nothing is open under this handle. */

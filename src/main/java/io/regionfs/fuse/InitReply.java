@@ -41,7 +41,7 @@ final class InitReply {
   private static final long DONT_MASK = 1L << 6;
 
   /** A read through the page cache first asks for expired attributes: {@link PageCache}. */
-  private static final long AUTO_INVAL_DATA = 1L << 12;
+  static final long AUTO_INVAL_DATA = 1L << 12;
 
   /** Listings may bring attributes ({@link ListedEntries}); the kernel chooses which ones. */
   private static final long READDIRPLUS = 1L << 13 | 1L << 14;
@@ -108,12 +108,17 @@ final class InitReply {
    */
   private static final long OVER_IO_URING = 1L << 41;
 
+  /** The kernel can send unanswered requests again, from Linux 6.9: {@link UnansweredRequests}. */
+  private static final long HAS_RESEND = 1L << 39;
+
   private final long wanted;
 
   /** The flags that the kernel must offer. Otherwise mounting fails. */
   private final long needed;
 
   private final int pages;
+  private long agreed;
+  private boolean resends;
 
   /**
    * @param overRings whether requests must come over io_uring
@@ -147,6 +152,8 @@ final class InitReply {
       return false;
     }
     long flags = offered & wanted & (minor < CACHES_NAMES ? ~READDIRPLUS : ~0L);
+    agreed = flags;
+    resends = (offered & HAS_RESEND) != 0;
     out.clear(Init.END);
     out.int32(Init.MAJOR, MAJOR);
     out.int32(Init.MINOR, Math.min(NEWEST_MINOR, minor));
@@ -160,5 +167,14 @@ final class InitReply {
     out.int32(Init.FLAGS2, (int) (flags >>> 32));
     out.int32(Init.MAX_STACK_DEPTH, (flags & PASSTHROUGH) == 0 ? 0 : STACK_DEPTH);
     return out.send(Init.END);
+  }
+
+  /** The flags that {@link #send} has sent. */
+  long agreed() {
+    return agreed;
+  }
+
+  boolean resends() {
+    return resends;
   }
 }

@@ -13,6 +13,7 @@ import io.regionfs.fuse.transport.RequestHandler;
 import io.regionfs.fuse.transport.SelfRequest;
 import io.regionfs.fuse.transport.WorkerPool;
 import io.regionfs.model.Errno;
+import io.regionfs.restart.MountRecords;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -28,6 +29,8 @@ public final class RequestService implements RequestHandler {
   private final Dispatcher dispatcher;
   private final Interrupts interrupts;
   private final MountActivity activity = new MountActivity();
+  private final RequestGate gate = new RequestGate();
+  private final NoticeChannel notices;
   private volatile List<WorkerPool> pools = List.of();
   private volatile boolean refusing;
 
@@ -40,12 +43,15 @@ public final class RequestService implements RequestHandler {
       FuseChannel channel,
       FileSystem fileSystem,
       ScheduledExecutorService clock,
-      boolean squashRoot) {
+      boolean squashRoot,
+      MountRecords records) {
+    this.notices = new NoticeChannel(channel, gate);
     this.interrupts = new Interrupts(clock);
     this.caches =
-        new KernelCaches(fileSystem, channel, System::nanoTime, this::waits, interrupts::received);
-    this.passThrough = new PassThrough(channel, fileSystem);
-    this.dispatcher = new Dispatcher(fileSystem, caches, passThrough, interrupts, squashRoot);
+        new KernelCaches(fileSystem, notices, System::nanoTime, this::waits, interrupts::received);
+    this.passThrough = new PassThrough(channel, fileSystem, records.handles());
+    this.dispatcher =
+        new Dispatcher(fileSystem, caches, passThrough, interrupts, squashRoot, records);
   }
 
   @Override
@@ -66,6 +72,23 @@ public final class RequestService implements RequestHandler {
     for (WorkerPool pool : pools) {
       pool.growIfNobodyReads();
     }
+  }
+
+  KernelCaches caches() {
+    return caches;
+  }
+
+  RequestGate gate() {
+    return gate;
+  }
+
+  NoticeChannel notices() {
+    return notices;
+  }
+
+  /** As {@link Dispatcher#restore}. */
+  void restore(InheritedFiles inherited) {
+    dispatcher.restore(inherited.files());
   }
 
   PageCache pageCache() {
@@ -111,6 +134,7 @@ public final class RequestService implements RequestHandler {
   @Override
   public void serve(Request request, Reply reply) {
     long unique = request.unique();
+    gate.enterRequest();
     try {
       if (SelfRequest.is(request)) {
         reply.begin(unique);
@@ -124,6 +148,7 @@ public final class RequestService implements RequestHandler {
         activity.served(request, name, reply, System.nanoTime() - start);
       }
     } finally {
+      gate.leave();
       caches.pageWrites().end(unique);
     }
   }

@@ -32,7 +32,10 @@ final class XattrHandlers {
     this.caches = caches;
   }
 
-  void setxattr(Request in, Reply out) {
+  /**
+   * @param again the attribute was set for this request before, so that it exists
+   */
+  void setxattr(Request in, Reply out, boolean again) {
     boolean extended = isExtended(in);
     byte[] name = nameToSet(in);
     int nameAt = extended ? SetXattr.NAME : SetXattr.SHORT_NAME;
@@ -41,6 +44,7 @@ final class XattrHandlers {
     if ((flags & ~KNOWN_FLAGS) != 0) {
       throw new FsException(Errno.EINVAL, "setxattr flags " + flags);
     }
+    flags = again ? 0 : flags;
     if (extended && isAcl(name) && hasKillSetgid(in)) {
       flags |= FileSystem.ACL_KILL_SETGID;
     }

@@ -3,7 +3,9 @@ package io.regionfs.meta;
 import io.regionfs.meta.LeaderSearch.Target;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.RequestProgress;
 import io.regionfs.model.StaleLayoutException;
+import io.regionfs.proto.Open;
 import io.regionfs.proto.OpenSession;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
@@ -157,9 +159,40 @@ final class LeaderCalls implements AutoCloseable {
           .setClientId(open.id())
           .setSequence(sequence)
           .setAcknowledged(sequences.acknowledged());
-      return repeat(request.build(), fate);
+      RequestProgress progress = CommandProgress.of(request.getOperation());
+      progress.sending(open.id(), sequence);
+      Reply reply = repeat(request.build(), fate);
+      // Before the number ends, because the service may forget the reply then.
+      if (reply.getErrno() == 0) {
+        progress.done(reply.getAttributes().getInode());
+      } else if (!reply.getNoSession()) {
+        progress.refused();
+      }
+      return reply;
     } finally {
       sequences.end(sequence);
+    }
+  }
+
+  /**
+   * See {@link MetadataClient#outcomeOf}. Sends a command under that number which the service
+   * always refuses. Whichever of the two comes first gives the reply to both.
+   */
+  @Nullable Reply outcomeOf(long client, long sequence) {
+    Request.Builder probe =
+        Request.newBuilder()
+            .setVersion(MetadataProtocol.VERSION)
+            .setSender(sender)
+            .setRevision(Revision.LATEST)
+            .setClientId(client)
+            .setSequence(sequence)
+            .setOperation(Operation.newBuilder().setOpen(Open.getDefaultInstance()));
+    try {
+      Reply reply = repeat(probe.build(), new Fate());
+      Errno errno = reply.getErrno() == 0 ? null : Errno.of(reply.getErrno());
+      return reply.getNoSession() || errno == Errno.EIO || errno == Errno.ENOSPC ? null : reply;
+    } catch (InterruptedException e) {
+      throw interrupted(e);
     }
   }
 

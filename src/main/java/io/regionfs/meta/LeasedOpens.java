@@ -8,7 +8,9 @@ import io.regionfs.proto.RenewReply;
 import io.regionfs.proto.Reply;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +40,9 @@ final class LeasedOpens {
   private volatile long allowedTerm = -1;
 
   private volatile Consumer<List<InodeId>> listener = files -> {};
+
+  /** Files of an earlier process that this one has yet to open again. They count as open. */
+  private volatile Set<InodeId> inherited = Set.of();
 
   LeasedOpens(NodeCache cache) {
     this.cache = cache;
@@ -94,7 +99,7 @@ final class LeasedOpens {
   List<Long> report(Collection<InodeId> recalled) {
     List<Long> open = new ArrayList<>();
     for (InodeId inode : recalled) {
-      if (files.replace(inode, true) != null) {
+      if (files.replace(inode, true) != null || inherited.contains(inode)) {
         open.add(inode.value());
       }
     }
@@ -103,7 +108,18 @@ final class LeasedOpens {
 
   /** As {@link #report}, for a recall of everything. */
   List<Long> reportAll() {
-    return report(files.keySet());
+    Set<InodeId> all = new HashSet<>(files.keySet());
+    inherited.stream().limit(Math.max(0, MOST - all.size())).forEach(all::add);
+    return report(all);
+  }
+
+  /** See {@link MetadataClient#inheritOpens}. */
+  void inherit(Set<InodeId> now) {
+    List<InodeId> ended = inherited.stream().filter(file -> !now.contains(file)).toList();
+    inherited = Set.copyOf(now);
+    if (!ended.isEmpty()) {
+      listener.accept(ended);
+    }
   }
 
   /** The service has renewed the lease, and the cache has heard of the term. */
@@ -111,7 +127,11 @@ final class LeasedOpens {
     List<InodeId> doubtful;
     if (reply.getAllowsLeasedOpens()) {
       allowedTerm = reply.getTerm();
-      doubtful = reply.getCountedOpensList().stream().map(InodeId::new).toList();
+      doubtful =
+          reply.getCountedOpensList().stream()
+              .map(InodeId::new)
+              .filter(file -> !inherited.contains(file))
+              .toList();
     } else {
       doubtful = List.copyOf(files.keySet()); // an older replica has taken over, and will not ask
     }

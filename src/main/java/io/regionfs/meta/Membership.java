@@ -14,6 +14,8 @@ import io.regionfs.proto.Renew;
 import io.regionfs.proto.RenewReply;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.proto.Resumed;
+import io.regionfs.proto.Resumption;
 import io.regionfs.proto.Sender;
 import io.regionfs.threads.DaemonThreads;
 import java.net.InetSocketAddress;
@@ -156,10 +158,10 @@ public final class Membership implements AutoCloseable {
     default void replaced(String reason) {}
   }
 
-  private Membership(MetadataClient metadata, Identity identity) {
+  private Membership(MetadataClient metadata, Identity identity, @Nullable Resumption resumption) {
     this.metadata = metadata;
     this.identity = identity;
-    this.joined = join(0);
+    this.joined = join(0, resumption);
   }
 
   /**
@@ -169,14 +171,23 @@ public final class Membership implements AutoCloseable {
    */
   @MustBeClosed
   public static Membership join(MetadataClient metadata, Identity identity) {
-    return new Membership(metadata, identity);
+    return join(metadata, identity, null);
+  }
+
+  /**
+   * @param resumption what the node keeps of an earlier process; null: nothing
+   */
+  @MustBeClosed
+  public static Membership join(
+      MetadataClient metadata, Identity identity, @Nullable Resumption resumption) {
+    return new Membership(metadata, identity, resumption);
   }
 
   /**
    * @param number the number of a node that joins again, which it keeps even if the service has
    *     forgotten it; 0: the service chooses by the key
    */
-  private JoinReply join(int number) {
+  private JoinReply join(int number, @Nullable Resumption resumption) {
     AddNode.Builder node =
         AddNode.newBuilder()
             .setName(identity.name)
@@ -197,6 +208,9 @@ public final class Membership implements AutoCloseable {
             .setVersion(Release.version());
     if (identity.origin != null) {
       node.setOrigin(identity.origin);
+    }
+    if (resumption != null) {
+      node.setResumption(resumption);
     }
     metadata.cache().endLease();
     long sent = System.nanoTime();
@@ -255,7 +269,17 @@ public final class Membership implements AutoCloseable {
 
   /** Joins again before {@link #start}. The service then closes all files for this node. */
   public void joinAgain() {
-    join(joined.getNode());
+    join(joined.getNode(), null);
+  }
+
+  /**
+   * Joins again before {@link #start}, and keeps what is listed.
+   *
+   * @return null if the service is too old for this, and has closed all files
+   */
+  public @Nullable Resumed resume(Resumption resumption) {
+    JoinReply reply = join(joined.getNode(), resumption);
+    return reply.hasResumed() ? reply.getResumed() : null;
   }
 
   /** This node's number, the same after every restart with the same key. */
@@ -417,7 +441,7 @@ public final class Membership implements AutoCloseable {
     LOG.warn("The lease had run out; joining again");
     lostLeases.incrementAndGet();
     metadata.delegated().leaseLost();
-    join(joined.getNode());
+    join(joined.getNode(), null);
     callbacks.execute(
         () -> {
           try {

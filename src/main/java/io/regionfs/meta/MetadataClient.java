@@ -39,6 +39,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -450,6 +451,24 @@ public final class MetadataClient implements Metadata {
     commands.close();
     locks.close();
     calls.close();
+  }
+
+  /**
+   * Sets the files that an earlier process had open, and that this one may still open again. Those
+   * that are no longer among them are closed, unless they are open here.
+   */
+  public void inheritOpens(Set<InodeId> files) {
+    leasedOpens.inherit(files);
+  }
+
+  /**
+   * The reply to a command of an earlier process. If the service has not carried it out, it never
+   * will, and the reply is a refusal.
+   *
+   * @return null if the service cannot tell any more
+   */
+  public @Nullable Reply outcomeOf(long client, long sequence) {
+    return calls.outcomeOf(client, sequence);
   }
 
   /** Sets the node that this client speaks for. */

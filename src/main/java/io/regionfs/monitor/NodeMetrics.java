@@ -17,6 +17,7 @@ import io.regionfs.fuse.activity.RequestCounts;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.FileHealth;
+import io.regionfs.restart.MountRecords;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentStatus;
 import io.regionfs.threads.DaemonThreads;
@@ -89,6 +90,18 @@ public final class NodeMetrics {
 
   private static Tags tags(String name, Membership joined) {
     return Tags.of("name", name, "id", joined.node().toString());
+  }
+
+  public void observe(MountRecords records) {
+    restarts("planned", records, r -> r.restarts().planned());
+    restarts("crash", records, r -> r.restarts().crashes());
+  }
+
+  private void restarts(String cause, MountRecords records, ToDoubleFunction<MountRecords> value) {
+    FunctionCounter.builder(PREFIX + "restarts", records, value)
+        .description("How often another process has taken over the mount")
+        .tag("cause", cause)
+        .register(registry);
   }
 
   public void observe(FuseMount mount) {

@@ -1,9 +1,23 @@
 package io.regionfs.posix;
 
+import java.io.File;
+import java.io.IOException;
+
 /** The file descriptors of this process. Source: getrlimit(2), RLIMIT_NOFILE. */
 public final class Descriptors {
   private static final long SYS_PRLIMIT64 = Architecture.choose(302, 261);
   private static final int RLIMIT_NOFILE = 7;
+  private static final long SYS_DUP3 = Architecture.choose(292, 24);
+  private static final long SYS_CLOSE_RANGE = 436;
+  private static final long CLOSE_RANGE_UNSHARE = 2;
+  private static final long LAST = 0xffffffffL;
+  private static final int F_SETFD = 2;
+  private static final int FD_CLOEXEC = 1;
+  private static final int F_DUPFD_CLOEXEC = 1030;
+  private static final int STDIN = 0;
+
+  /** The first descriptor after stdin, stdout and stderr. */
+  private static final int FIRST_OWN = 3;
 
   private Descriptors() {}
 
@@ -30,5 +44,69 @@ public final class Descriptors {
     }
     LibC.INSTANCE.close(probe);
     return probe;
+  }
+
+  /**
+   * Starts a process that gets a descriptor as its stdin or stdout. Java passes on no others, so
+   * this process has the descriptor in that place meanwhile.
+   *
+   * @param builder that inherits the stream
+   */
+  public static synchronized Process startWith(ProcessBuilder builder, int descriptor, int stream)
+      throws IOException {
+    int saved = duplicate(stream);
+    try {
+      move(descriptor, stream);
+      return builder.start();
+    } finally {
+      move(saved, stream);
+      LibC.INSTANCE.close(saved);
+    }
+  }
+
+  /** Returns another descriptor of stdin, and leaves /dev/null in its place. */
+  public static int takeStdin() throws IOException {
+    int taken = duplicate(STDIN);
+    int nothing = LibC.INSTANCE.open("/dev/null", LibC.O_CLOEXEC, 0);
+    move(nothing, STDIN);
+    LibC.INSTANCE.close(nothing);
+    return taken;
+  }
+
+  private static int duplicate(int descriptor) throws IOException {
+    int copy = LibC.INSTANCE.fcntl(descriptor, F_DUPFD_CLOEXEC, FIRST_OWN);
+    if (copy < 0) {
+      throw new IOException(
+          "cannot duplicate descriptor " + descriptor + ": errno " + LibC.errno());
+    }
+    return copy;
+  }
+
+  private static void move(int from, int to) throws IOException {
+    if (LibC.INSTANCE.syscall(SYS_DUP3, from, to, 0, 0, 0, 0) < 0) {
+      throw new IOException("cannot replace descriptor " + to + ": errno " + LibC.errno());
+    }
+  }
+
+  /** Has exec(2) close all descriptors but stdin, stdout and stderr. */
+  static void closeOthersOnExec() {
+    String[] open = new File("/proc/self/fd").list();
+    for (String name : open == null ? new String[0] : open) {
+      if (Integer.parseInt(name) >= FIRST_OWN) {
+        LibC.INSTANCE.fcntl(Integer.parseInt(name), F_SETFD, FD_CLOEXEC);
+      }
+    }
+  }
+
+  /**
+   * Gives the calling thread a table of descriptors of its own, with only this one, stdin, stdout
+   * and stderr. The thread can neither load a class nor log afterwards. Needs Linux 5.9.
+   */
+  public static void isolateThread(int kept) {
+    LibC c = LibC.INSTANCE;
+    if (c.syscall(SYS_CLOSE_RANGE, kept + 1L, LAST, CLOSE_RANGE_UNSHARE, 0, 0, 0) == 0
+        && kept > FIRST_OWN) {
+      c.syscall(SYS_CLOSE_RANGE, FIRST_OWN, kept - 1L, 0, 0, 0, 0);
+    }
   }
 }

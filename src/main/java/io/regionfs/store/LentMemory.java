@@ -13,6 +13,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
+import io.regionfs.restart.AppendRecords;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
@@ -95,6 +96,7 @@ public final class LentMemory implements Regions {
   private volatile boolean closed;
 
   private volatile boolean draining;
+  private volatile AppendLog appends = AppendLog.NONE;
 
   /** Looks after the replicas of this host's regions. */
   public interface Replication {
@@ -263,6 +265,20 @@ public final class LentMemory implements Regions {
     return Set.copyOf(stillUsed);
   }
 
+  /** From now on appends are recorded. Called before anybody can append. */
+  public void recordAppendsIn(AppendRecords records) {
+    records.recover(
+        inode -> {
+          LentRegion region = regions.get(inode);
+          return region == null ? -1 : region.slot().size();
+        });
+    appends = new AppendLog(records);
+  }
+
+  public AppendLog appends() {
+    return appends;
+  }
+
   /** Visits the regions that are no backups. */
   public void forEachRegion(BiConsumer<InodeId, LentRegion> visit) {
     regions.forEach(visit);
@@ -386,7 +402,7 @@ public final class LentMemory implements Regions {
   @MustBeClosed
   public Region open(InodeId inode, NodeId home, boolean mayBeNew, long layoutVersion) {
     return LocalRegion.patient(
-        mayBeNew ? findOrMake(inode, layoutVersion) : find(inode), traffic, layoutVersion);
+        mayBeNew ? findOrMake(inode, layoutVersion) : find(inode), traffic, appends, layoutVersion);
   }
 
   @Override
@@ -399,7 +415,7 @@ public final class LentMemory implements Regions {
 
   @Override
   public Region readBackup(InodeId inode, NodeId host, long number) {
-    return LocalRegion.patient(held.find(inode, number), traffic, ANY_LAYOUT);
+    return LocalRegion.patient(held.find(inode, number), traffic, AppendLog.NONE, ANY_LAYOUT);
   }
 
   @Override

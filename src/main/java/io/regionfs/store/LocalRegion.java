@@ -32,11 +32,18 @@ public final class LocalRegion implements Region {
   private final boolean patient;
 
   private final ByteCounts counts;
+  private final AppendLog appends;
 
   /** The version of the file's layout that the user of this object knows. */
   private final long layoutVersion;
 
-  private LocalRegion(LentRegion region, boolean patient, ByteCounts counts, long layoutVersion) {
+  private LocalRegion(
+      LentRegion region,
+      boolean patient,
+      ByteCounts counts,
+      AppendLog appends,
+      long layoutVersion) {
+    this.appends = appends;
     this.layoutVersion = layoutVersion;
     this.region = region;
     this.patient = patient;
@@ -45,7 +52,7 @@ public final class LocalRegion implements Region {
 
   /** For other hosts. They repeat what fails with EAGAIN. */
   public LocalRegion(LentRegion region) {
-    this(region, false, new ByteCounts(), Regions.ANY_LAYOUT);
+    this(region, false, new ByteCounts(), AppendLog.NONE, Regions.ANY_LAYOUT);
   }
 
   /**
@@ -53,8 +60,9 @@ public final class LocalRegion implements Region {
    *
    * @param counts counts what they read and write
    */
-  public static LocalRegion patient(LentRegion region, ByteCounts counts, long layoutVersion) {
-    return new LocalRegion(region, true, counts, layoutVersion);
+  public static LocalRegion patient(
+      LentRegion region, ByteCounts counts, AppendLog appends, long layoutVersion) {
+    return new LocalRegion(region, true, counts, appends, layoutVersion);
   }
 
   private <T extends @Nullable Object> T fenced(Supplier<T> operation) {
@@ -155,12 +163,24 @@ public final class LocalRegion implements Region {
     region.appendTurn().enter();
     try {
       long offset =
-          allocating(() -> region.changes().append(length, from(source, position, length), id));
+          appends.once(
+              region,
+              id,
+              length,
+              () ->
+                  allocating(
+                      () -> region.changes().append(length, from(source, position, length), id)));
       counts.written(length);
       return offset;
     } finally {
       region.appendTurn().leave();
     }
+  }
+
+  @Override
+  public long findAppend(long id, long ageNanos) {
+    region.changes().requireHome();
+    return fenced(() -> appends.find(region, id, ageNanos));
   }
 
   @Override
@@ -231,7 +251,12 @@ public final class LocalRegion implements Region {
     @Override
     protected long extend(Extension extension, @Nullable TransferBuffer source, int position) {
       long address = source == null ? 0 : from(source, position, extension.span()).addressOrZero();
-      long offset = allocating(() -> region.changes().extend(extension, address));
+      long offset =
+          appends.record(
+              region,
+              extension.id(),
+              extension.end(),
+              () -> allocating(() -> region.changes().extend(extension, address)));
       counts.written(extension.runs().bytes());
       return offset;
     }
@@ -264,10 +289,16 @@ public final class LocalRegion implements Region {
 
     @Override
     public long commit(long offset, long end, long id) {
-      if (!region.lentSlot().commit(epoch, end)) {
-        throw new FsException(Errno.EAGAIN, "the region was cut");
-      }
-      return offset;
+      return appends.record(
+          region,
+          id,
+          end,
+          () -> {
+            if (!region.lentSlot().commit(epoch, end)) {
+              throw new FsException(Errno.EAGAIN, "the region was cut");
+            }
+            return offset;
+          });
     }
 
     @Override

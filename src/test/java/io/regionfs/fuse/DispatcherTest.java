@@ -15,6 +15,7 @@ import io.regionfs.model.Caller;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.restart.MountRecords;
 import io.regionfs.testing.Rounds;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -41,9 +42,10 @@ class DispatcherTest {
   private final Interrupts interrupts = new Interrupts(clock);
   private final FakeChannel channel = new FakeChannel();
   private final KernelCaches caches = new KernelCaches(fileSystem, channel, System::nanoTime);
-  private final PassThrough passThrough = new PassThrough(channel, fileSystem);
+  private final PassThrough passThrough =
+      new PassThrough(channel, fileSystem, MountRecords.inMemory().handles());
   private final Dispatcher dispatcher =
-      new Dispatcher(fileSystem, caches, passThrough, interrupts, false);
+      new Dispatcher(fileSystem, caches, passThrough, interrupts, false, MountRecords.inMemory());
   private final AnonymousBuffer buffer = new AnonymousBuffer(FuseLimits.BUFFER_BYTES);
   private final Request request = new Request(buffer);
   private final Reply reply = new Reply(channel, fileSystem::newBuffer);
@@ -188,10 +190,11 @@ class DispatcherTest {
             return new BackedFile();
           }
         };
-    PassThrough passing = new PassThrough(channel, backed);
+    PassThrough passing = new PassThrough(channel, backed, MountRecords.inMemory().handles());
     passing.begin();
     assertThat(backed.passThroughUsable).isTrue();
-    try (Dispatcher other = new Dispatcher(backed, caches, passing, interrupts, false)) {
+    try (Dispatcher other =
+        new Dispatcher(backed, caches, passing, interrupts, false, MountRecords.inMemory())) {
       request.received(of(35, 1).int32(2, 0100644, 0, 0).string("f").into(buffer));
       other.serve(request, reply);
       ByteBuffer created = Objects.requireNonNull(channel.reply());
@@ -413,7 +416,8 @@ class DispatcherTest {
             throw new IllegalStateException("a bug, on purpose");
           }
         };
-    try (Dispatcher other = new Dispatcher(broken, caches, passThrough, interrupts, false)) {
+    try (Dispatcher other =
+        new Dispatcher(broken, caches, passThrough, interrupts, false, MountRecords.inMemory())) {
       request.received(of(5, 1).into(buffer));
       other.serve(request, reply);
       assertThat(channel.awaitReply().getInt(4)).isEqualTo(EIO);

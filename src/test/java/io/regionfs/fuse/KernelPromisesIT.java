@@ -21,6 +21,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.restart.MountRecords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -143,9 +144,10 @@ class KernelPromisesIT {
         new Dispatcher(
             host.fileSystem(),
             caches,
-            new PassThrough(gate, host.fileSystem()),
+            new PassThrough(gate, host.fileSystem(), MountRecords.inMemory().handles()),
             new Interrupts(clock),
-            false);
+            false,
+            MountRecords.inMemory());
     for (int i = 0; i < THREADS; i++) {
       Thread thread = new Thread(this::serve, "serving-" + i);
       thread.setDaemon(true);

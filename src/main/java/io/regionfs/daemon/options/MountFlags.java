@@ -31,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param accessTimes whether reading moves a file's access time
  * @param replicas on how many hosts the bytes of files are that are made through this mount, unless
  *     their directory says something else
+ * @param restart whether another process takes over the mount if its node ends unexpectedly
  * @param kernel options for the kernel or libfuse: nosuid, suid, nonempty, fsname=SOURCE …
  */
 public record MountFlags(
@@ -47,6 +48,7 @@ public record MountFlags(
     boolean readOnlyHost,
     boolean accessTimes,
     int replicas,
+    boolean restart,
     List<String> kernel) {
   private static final boolean PASS_THROUGH = true;
   public static final MountFlags NONE =
@@ -64,6 +66,7 @@ public record MountFlags(
           false,
           true,
           1,
+          false,
           List.of());
   private static final Duration SOFT = Duration.ofSeconds(30);
   private static final String NON_EMPTY = "nonempty";
@@ -107,6 +110,7 @@ public record MountFlags(
     boolean readOnlyHost = false;
     boolean accessTimes = true;
     int replicas = 1;
+    boolean restart = false;
     Set<String> kernel = new LinkedHashSet<>();
     for (String option : MountWords.split(options)) {
       String name = option.split("=", 2)[0];
@@ -125,6 +129,8 @@ public record MountFlags(
         squash = Squash.parse(MountWords.value(option));
       } else if (option.startsWith(REPLICAS)) {
         replicas = UserInput.replicas(MountWords.value(option));
+      } else if (name.equals("restart") || name.equals("norestart")) {
+        restart = name.equals("restart") == isOn(name, option);
       } else if (name.equals("soft")) {
         soft = isOn(name, option);
       } else if (option.startsWith("timeout=")) {
@@ -153,7 +159,7 @@ public record MountFlags(
                 + "' (known: allow_other, ro, soft, timeout=SECONDS, transport=NAME, passthrough,"
                 + " nopassthrough, nocache, coherent=open|notify|none, lifetime=file|owner, sync,"
                 + " dirsync, squash=root|none, read_only_host, noatime, replicas=1|2|3, suid, dev,"
-                + " noexec, nonempty, what only mount(8) uses, and the long options of 'regionfs"
+                + " noexec, nonempty, restart, what only mount(8) uses, and the long options of 'regionfs"
                 + " mount' as memory=4G)");
       }
     }
@@ -172,6 +178,7 @@ public record MountFlags(
         readOnlyHost,
         accessTimes,
         replicas,
+        restart,
         List.copyOf(kernel));
   }
 
@@ -240,6 +247,9 @@ public record MountFlags(
     }
     if (!cache) {
       words.add(NO_CACHE);
+    }
+    if (restart) {
+      words.add("restart");
     }
     if (dirsync) {
       words.add("dirsync");

@@ -51,7 +51,7 @@ public final class MountWords {
           "strictatime", RELATIME,
           "norelatime", RELATIME,
           "diratime", "reading a directory does not change its access time",
-          "remount", "options cannot be changed while it is mounted: unmount it and mount again",
+          "remount", "'regionfs restart -o OPTIONS' changes the options of a mount",
           "mand", "Linux has no mandatory locks any more",
           "iversion", "FUSE has no inode versions",
           "nosymfollow", "libfuse does not know it");

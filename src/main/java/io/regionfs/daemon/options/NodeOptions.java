@@ -49,6 +49,25 @@ public record NodeOptions(
     return metadata.isEmpty();
   }
 
+  /** The same options with the address that the node has found. */
+  public NodeOptions listeningAt(InetSocketAddress address) {
+    return new NodeOptions(
+        mountPoint,
+        metadata,
+        address,
+        memoryBytes,
+        memoryDirectory,
+        hugePages,
+        stateDirectory,
+        keepOnDisk,
+        name,
+        fabric,
+        secretFile,
+        metrics,
+        page,
+        flags);
+  }
+
   /** The command line from which {@code regionfs mount} reads the same options. */
   public List<String> commandLine() {
     List<String> words = new ArrayList<>(List.of("mount"));

@@ -6,6 +6,7 @@ import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.posix.HugePages;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.ShellWords;
+import io.regionfs.restart.MountRecords;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
 import io.regionfs.verbs.DeviceLimits;
@@ -218,6 +219,7 @@ public final class LentDirectory implements AutoCloseable {
    */
   public static List<Path> remove(Path base) throws IOException {
     MemoryDirectory.deleteOthers(base, "");
+    MountRecords.discard(base);
     if (KnownFiles.deleteIfEmpty(base)) {
       return List.of();
     }

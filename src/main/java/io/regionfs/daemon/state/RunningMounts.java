@@ -67,6 +67,11 @@ public final class RunningMounts {
     return directory.resolve(Integer.toHexString(mountPoint.hashCode()) + ".sock");
   }
 
+  /** The file of the {@link io.regionfs.restart.HolderNote} of this mount point. */
+  public Path holderNote(Path mountPoint) {
+    return directory.resolve(Directories.nameOf(mountPoint) + ".holder");
+  }
+
   private Path file(Path mountPoint) {
     return directory.resolve(Directories.nameOf(mountPoint) + ".properties");
   }

@@ -53,7 +53,7 @@ public final class InodePages {
   private final AtomicLong keptFrom = new AtomicLong();
 
   @GuardedBy("this")
-  private final Twins twins = new Twins();
+  private final Twins twins;
 
   /**
    * An offset in the file. Beyond it, twins have only zeros or are marked as zeroed. This is not
@@ -67,6 +67,7 @@ public final class InodePages {
   public InodePages(InodeId inode, TwinEvictor keeper) {
     this.inode = inode;
     this.keeper = keeper;
+    this.twins = new Twins(keeper.labelsOf(inode));
   }
 
   public InodeId inode() {
@@ -242,6 +243,14 @@ public final class InodePages {
       givenAt.accumulateAndGet(now, Math::max);
       forgetRange(from, to);
       remember(now, from, (int) (to - from), bytes + (from - offset), (int) (to - from));
+    }
+  }
+
+  /** Takes over a twin that an earlier process had. */
+  public void inherit(long page, long bytes, int zeroedFrom) {
+    wroteThrough(page * PAGE, bytes, PAGE, true);
+    synchronized (this) {
+      twins.markZeroed(page, zeroedFrom);
     }
   }
 

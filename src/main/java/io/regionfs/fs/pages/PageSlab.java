@@ -2,7 +2,10 @@ package io.regionfs.fs.pages;
 
 import io.regionfs.posix.HugePages;
 import io.regionfs.posix.LibC;
+import io.regionfs.restart.TwinFile;
+import java.io.IOException;
 import java.util.BitSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Allocates pages in one reserved range of addresses. The lowest free page is taken first. The
@@ -44,11 +47,19 @@ public final class PageSlab implements AutoCloseable {
 
   private int leastSpare;
 
-  private PageSlab(long mapping, long mappingBytes, int pages) {
+  /** The labels of all chunks, as {@link TwinFile} has them. */
+  private final long labels;
+
+  /** Null: chunks are anonymous memory. */
+  private final @Nullable TwinFile file;
+
+  private PageSlab(long mapping, long mappingBytes, int pages, @Nullable TwinFile file) {
+    this.file = file;
     this.mapping = mapping;
     this.mappingBytes = mappingBytes;
     this.base = (mapping + HugePages.BYTES - 1) / HugePages.BYTES * HugePages.BYTES;
     int chunks = (pages + CHUNK_PAGES - 1) / CHUNK_PAGES;
+    labels = base + chunks * HugePages.BYTES;
     free = new BitSet(pages);
     free.set(0, pages);
     used = new int[chunks];
@@ -58,15 +69,15 @@ public final class PageSlab implements AutoCloseable {
   /**
    * @throws OutOfMemoryError if the range of addresses cannot be reserved
    */
-  static PageSlab create(int pages) {
+  static PageSlab create(int pages, @Nullable TwinFile file) {
     int chunks = (pages + CHUNK_PAGES - 1) / CHUNK_PAGES;
-    long bytes = (chunks + 1) * HugePages.BYTES;
+    long bytes = (chunks + 1) * HugePages.BYTES + chunks * TwinFile.LABELS_BYTES;
     int flags = LibC.MAP_PRIVATE | LibC.MAP_ANONYMOUS | LibC.MAP_NORESERVE;
     long mapping = C.mmap(0, bytes, LibC.PROT_READ | LibC.PROT_WRITE, flags, -1, 0);
     if (mapping == -1) {
       throw new OutOfMemoryError("mmap of " + bytes + " bytes: errno " + LibC.errno());
     }
-    PageSlab slab = new PageSlab(mapping, bytes, pages);
+    PageSlab slab = new PageSlab(mapping, bytes, pages, file);
     // Only advice: a kernel without huge pages refuses it.
     int unused = C.madvise(slab.base, chunks * HugePages.BYTES, MADV_HUGEPAGE);
     return slab;
@@ -87,12 +98,42 @@ public final class PageSlab implements AutoCloseable {
         leastSpare = Math.min(leastSpare, spare);
       } else {
         held.set(chunk);
+        if (file != null && !file.map(chunk, labelsOf(chunk), pagesOf(chunk))) {
+          file.unmap(chunk, labelsOf(chunk), pagesOf(chunk)); // these twins end with the process
+        }
       }
     }
     return base + (long) page * PAGE_BYTES;
   }
 
+  private long labelsOf(int chunk) {
+    return labels + chunk * TwinFile.LABELS_BYTES;
+  }
+
+  private long pagesOf(int chunk) {
+    return base + chunk * HugePages.BYTES;
+  }
+
+  /**
+   * As {@link TwinFile#label}. Unlike the other methods, any thread may call it for a page that it
+   * has taken.
+   */
+  void label(long address, long inode, long number, int zeroedFrom) {
+    int page = (int) ((address - base) / PAGE_BYTES);
+    TwinFile.label(labelsOf(page / CHUNK_PAGES), page % CHUNK_PAGES, inode, number, zeroedFrom);
+  }
+
+  /** Copies all used pages to a file. */
+  void saveTo(TwinFile target) throws IOException {
+    for (int chunk = 0; chunk < used.length; chunk++) {
+      if (used[chunk] > 0) {
+        target.save(chunk, labelsOf(chunk), pagesOf(chunk));
+      }
+    }
+  }
+
   void give(long address) {
+    label(address, 0, 0, 0);
     int page = (int) ((address - base) / PAGE_BYTES);
     free.set(page);
     freeFrom = Math.min(freeFrom, page);
@@ -120,6 +161,9 @@ public final class PageSlab implements AutoCloseable {
       chunk = held.previousSetBit(chunk - 1);
     }
     if (chunk >= 0) {
+      if (file != null) {
+        file.unmap(chunk, labelsOf(chunk), pagesOf(chunk));
+      }
       // If the kernel refuses, the chunk keeps its memory, and its next user gets it.
       int unused = C.madvise(base + chunk * HugePages.BYTES, HugePages.BYTES, MADV_DONTNEED);
       held.clear(chunk);

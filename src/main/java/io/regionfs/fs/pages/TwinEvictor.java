@@ -1,6 +1,9 @@
 package io.regionfs.fs.pages;
 
+import io.regionfs.model.InodeId;
+import io.regionfs.restart.TwinFile;
 import io.regionfs.threads.DaemonThreads;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Set;
@@ -101,6 +104,20 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
               + " written back whole",
           pages.inode());
     }
+  }
+
+  /** From now on twins outlive the process. Called before the kernel gets any page. */
+  public void keepIn(TwinFile file) {
+    memory.keepIn(file);
+  }
+
+  /** Copies all twins to a file. Called while no request is served. */
+  public void saveTo(TwinFile file) throws IOException {
+    memory.saveTo(file);
+  }
+
+  Twins.Labels labelsOf(InodeId inode) {
+    return (address, page, zeroedFrom) -> memory.label(address, inode.value(), page, zeroedFrom);
   }
 
   @Override

@@ -1,6 +1,9 @@
 package io.regionfs.fs.pages;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.restart.TwinFile;
+import java.io.IOException;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -10,8 +13,11 @@ public final class TwinMemory implements AutoCloseable {
 
   private final int mostPages;
 
+  /** Changed under the monitor. */
+  private volatile @Nullable PageSlab slab;
+
   @GuardedBy("this")
-  private @Nullable PageSlab slab;
+  private @Nullable TwinFile file;
 
   @GuardedBy("this")
   private int usedPages;
@@ -33,13 +39,29 @@ public final class TwinMemory implements AutoCloseable {
   synchronized int take(long[] pages, int from) {
     int end = from + Math.min(pages.length - from, mostPages - usedPages);
     if (end > from && slab == null) {
-      slab = PageSlab.create(mostPages);
+      slab = PageSlab.create(mostPages, file);
     }
     for (int i = from; i < end && slab != null; i++) {
       pages[i] = slab.take();
     }
     usedPages += end - from;
     return end;
+  }
+
+  /** Called before the first page is taken. The caller closes the file, after this object. */
+  synchronized void keepIn(TwinFile twins) {
+    file = twins;
+  }
+
+  synchronized void saveTo(TwinFile target) throws IOException {
+    if (slab != null) {
+      slab.saveTo(target);
+    }
+  }
+
+  /** As {@link TwinFile#label}, for a page that the caller has taken. */
+  void label(long address, long inode, long page, int zeroedFrom) {
+    Objects.requireNonNull(slab).label(address, inode, page, zeroedFrom);
   }
 
   /** Waits until a page is free. Returns false after the deadline, or when interrupted. */

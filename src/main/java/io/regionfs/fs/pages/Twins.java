@@ -22,6 +22,8 @@ public final class Twins {
 
   private @Nullable Block last;
 
+  private final Labels labels;
+
   private static final class Block {
     /** For each page, the address of its twin; 0 if it has none. */
     final long[] addresses = new long[BLOCK_PAGES];
@@ -32,6 +34,15 @@ public final class Twins {
     final short[] zeroedFrom = new short[BLOCK_PAGES];
 
     int count;
+  }
+
+  /** Is told which page each twin belongs to, and each change of {@link #zeroedFrom}. */
+  interface Labels {
+    void label(long address, long page, int zeroedFrom);
+  }
+
+  Twins(Labels labels) {
+    this.labels = labels;
   }
 
   /** Takes back the memory of twins. */
@@ -70,9 +81,22 @@ public final class Twins {
 
   /** Records that the whole twin is equal to the kernel's page again. */
   void markWhole(long page) {
+    markZeroed(page, PAGE);
+  }
+
+  /** Sets {@link #zeroedFrom} of one page. */
+  void markZeroed(long page, int from) {
     Block block = block(page / BLOCK_PAGES);
     if (block != null) {
-      block.zeroedFrom[inBlock(page)] = PAGE;
+      markZeroed(block, page, from);
+    }
+  }
+
+  private void markZeroed(Block block, long page, int from) {
+    int at = inBlock(page);
+    block.zeroedFrom[at] = (short) from;
+    if (block.addresses[at] != 0) {
+      labels.label(block.addresses[at], page, from);
     }
   }
 
@@ -84,7 +108,7 @@ public final class Twins {
             long start = (number * BLOCK_PAGES + i) * PAGE;
             if (from < start + PAGE) {
               int first = (int) Math.max(0, from - start);
-              block.zeroedFrom[i] = (short) Math.min(first, block.zeroedFrom[i]);
+              markZeroed(block, number * BLOCK_PAGES + i, Math.min(first, block.zeroedFrom[i]));
             }
           }
         });
@@ -112,7 +136,7 @@ public final class Twins {
       block.count += old == 0 ? 1 : 0;
       block.addresses[at] = addresses[i];
       block.givenAt[at] = givenAt;
-      block.zeroedFrom[at] = PAGE;
+      markZeroed(block, page, PAGE);
       addresses[i] = old;
     }
   }

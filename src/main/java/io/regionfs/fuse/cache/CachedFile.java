@@ -129,6 +129,13 @@ final class CachedFile {
     return true;
   }
 
+  /** Adds a reader of an earlier process that uses the page cache. The kernel may know any size. */
+  synchronized void addInheritedReader(OpenFile file) {
+    readers.add(file);
+    cachedReaders = cachedReaders + 1;
+    size = Long.MAX_VALUE;
+  }
+
   synchronized void removeReader(OpenFile file, boolean cached) {
     readers.remove(file);
     cachedReaders = cachedReaders - (cached ? 1 : 0);

@@ -76,6 +76,15 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   private final PageCache pageCache;
   private final LongSupplier clock;
   private volatile @Nullable AttributeRefresh refresh;
+
+  /** Whether the kernel may know inodes from an earlier process. */
+  private volatile boolean inherited;
+
+  private volatile long longest = LONGEST;
+
+  /** The kernel uses no answer after this time. Lost updates differ by less than the margin. */
+  private volatile long cachedUntil;
+
   private final KernelCacheShard[] shards = new KernelCacheShard[1 << SHARD_BITS];
 
   /**
@@ -104,6 +113,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, clock, waiting);
     this.pageCache = new PageCache(fileSystem, pages, this::changed);
     this.clock = clock;
+    this.cachedUntil = clock.getAsLong();
     for (int i = 0; i < shards.length; i++) {
       shards[i] = new KernelCacheShard(notifier, names);
     }
@@ -111,8 +121,34 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
 
   /** Called after the answer to INIT and before the first request. */
   public void begin() {
-    notifier.probe();
+    if (!inherited) {
+      notifier.probe();
+    }
     fileSystem.onForget(this);
+  }
+
+  /**
+   * Called before {@link #begin} if an earlier process has made the mount. Its names and attributes
+   * have expired.
+   */
+  public void inherit(boolean dropsNames) {
+    inherited = true;
+    notifier.probedBefore(dropsNames);
+  }
+
+  public boolean dropsNames() {
+    return notifier.canDropNames();
+  }
+
+  /**
+   * From now on the kernel may cache no answer for longer than this.
+   *
+   * @param time null: as long as the lease allows
+   * @return until when it may use earlier answers, by {@link #now}
+   */
+  public long limitTo(@Nullable Duration time) {
+    longest = time == null ? LONGEST : time.toNanos();
+    return cachedUntil;
   }
 
   /**
@@ -132,7 +168,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
    * @return whether the kernel may know the inode already
    */
   public boolean lookedUp(InodeId inode) {
-    return shard(inode).lookedUp(inode.value());
+    return shard(inode).lookedUp(inode.value()) || inherited;
   }
 
   /** The kernel has dropped this many lookups of the inode. */
@@ -245,7 +281,12 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   }
 
   private long leased(InodeId inode) {
-    return Math.min(LONGEST, fileSystem.leasedNanos(inode) - MARGIN);
+    long nanos = Math.min(longest, fileSystem.leasedNanos(inode) - MARGIN);
+    long until = now() + nanos;
+    if (until + MARGIN / 2 - cachedUntil > 0) {
+      cachedUntil = until + MARGIN;
+    }
+    return nanos;
   }
 
   public long now() {

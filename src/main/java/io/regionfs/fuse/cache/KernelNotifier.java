@@ -53,6 +53,11 @@ public final class KernelNotifier implements AutoCloseable {
     LOG.debug("The kernel {} cache names", modern ? "may" : "may not");
   }
 
+  /** Instead of {@link #probe}, for a mount that is in use. */
+  void probedBefore(boolean dropsNames) {
+    modern = dropsNames;
+  }
+
   /** Whether {@link #dropName} can be relied on. If not, the kernel may not cache any names. */
   boolean canDropNames() {
     return modern;

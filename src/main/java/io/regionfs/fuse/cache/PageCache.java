@@ -8,6 +8,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
+import io.regionfs.restart.HandleRecords;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.LongAdder;
@@ -93,15 +94,41 @@ public final class PageCache {
     }
     boolean write = (flags & LibC.O_ACCMODE) != 0;
     Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, write);
-    // Cached writes are split at pages, so appends stay direct.
-    boolean direct = (flags & (LibC.O_DIRECT | LibC.O_APPEND | LibC.O_TRUNC | LibC.O_WRONLY)) != 0;
+
     try {
-      descriptor.begin(direct || (write && files.wasStreamed(inode)));
+      descriptor.begin(isDirect(flags) || (write && files.wasStreamed(inode)));
     } catch (RuntimeException e) {
       descriptor.close();
       throw e;
     }
     return descriptor;
+  }
+
+  /**
+   * As {@link #open}, for a file that the kernel has opened through an earlier process. Its pages
+   * are not current.
+   */
+  public @Nullable Descriptor resume(HandleRecords.File known, OpenFile file) {
+    if (!enabled) {
+      return null;
+    }
+    Descriptor descriptor =
+        new Descriptor(
+            files.open(known.inode(), known.isWritten(), known.thread()), file, known.isWritten());
+    descriptor.cached = known.cached();
+    descriptor.reader = known.cached() || !(known.isWritten() || isDirect(known.flags()));
+    if (descriptor.cached) {
+      descriptor.state.addInheritedReader(file);
+    } else if (descriptor.reader) {
+      descriptor.state.addDirectReader(file);
+    }
+    unleased.update(descriptor.state);
+    return descriptor;
+  }
+
+  /** Cached writes are split at pages, so appends stay direct. */
+  private static boolean isDirect(int flags) {
+    return (flags & (LibC.O_DIRECT | LibC.O_APPEND | LibC.O_TRUNC | LibC.O_WRONLY)) != 0;
   }
 
   /** One open file, as far as pages are concerned. */

@@ -4,7 +4,13 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.BackingFile;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.protocol.FuseChannel;
+import io.regionfs.model.InodeId;
+import io.regionfs.restart.HandleRecords;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,6 +39,12 @@ public final class PassThrough {
   @GuardedBy("this")
   private final IdentityHashMap<BackingFile, Passed> passed = new IdentityHashMap<>();
 
+  /** The files that the kernel got from an earlier process. Further opens must use the same id. */
+  @GuardedBy("this")
+  private final Map<InodeId, Passed> inherited = new HashMap<>();
+
+  private final HandleRecords records;
+
   @GuardedBy("this")
   private boolean warned;
 
@@ -51,8 +63,9 @@ public final class PassThrough {
     }
   }
 
-  /** The caller closes both, after the last use of this object. */
-  public PassThrough(FuseChannel channel, FileSystem fileSystem) {
+  /** The caller closes the parameters, after the last use of this object. */
+  public PassThrough(FuseChannel channel, FileSystem fileSystem, HandleRecords records) {
+    this.records = records;
     this.channel = channel;
     this.fileSystem = fileSystem;
   }
@@ -97,6 +110,7 @@ public final class PassThrough {
   private int open(BackingFile file) {
     int id = channel.openBacking(file.descriptor());
     if (id > 0) {
+      records.openedBacking(id);
       return id;
     }
     fileSystem.passThroughUsable(false);
@@ -115,8 +129,50 @@ public final class PassThrough {
     if (known != null && --known.users == 0) {
       passed.remove(file);
       if (known.id != NONE) {
-        channel.closeBacking(known.id);
+        close(known.id);
       }
+    }
+  }
+
+  private void close(int id) {
+    channel.closeBacking(id);
+    records.closedBacking(id);
+  }
+
+  /**
+   * Takes over the ids of these open files, and closes all others. {@link #leave} follows for each
+   * file that has one.
+   */
+  public synchronized void inherit(List<HandleRecords.File> files) {
+    Set<Integer> unused = records.backings();
+    for (HandleRecords.File file : files) {
+      if (file.backingId() != NONE) {
+        inherited.computeIfAbsent(file.inode(), inode -> new Passed(file.backingId())).users++;
+        unused.remove(file.backingId());
+      }
+    }
+    unused.forEach(this::close);
+  }
+
+  /**
+   * Counts one more open file of an inode with an inherited id, and returns that; {@link #NONE} if
+   * it has none.
+   */
+  public synchronized int join(InodeId inode) {
+    Passed known = inherited.get(inode);
+    if (known == null) {
+      return NONE;
+    }
+    known.users++;
+    opens++;
+    return known.id;
+  }
+
+  public synchronized void leave(InodeId inode) {
+    Passed known = inherited.get(inode);
+    if (known != null && --known.users == 0) {
+      inherited.remove(inode);
+      close(known.id);
     }
   }
 
@@ -127,7 +183,7 @@ public final class PassThrough {
 
   /** The number of files that the kernel uses now. */
   public synchronized int files() {
-    int files = 0;
+    int files = inherited.size();
     for (Passed one : passed.values()) {
       files += one.id == NONE ? 0 : 1;
     }

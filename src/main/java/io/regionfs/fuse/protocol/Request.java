@@ -92,6 +92,16 @@ public final class Request {
     return length < Header.BYTES ? NONE : int64(Header.UNIQUE);
   }
 
+  /** Whether an earlier process may have begun this request. */
+  public boolean isResent() {
+    return unique() < 0;
+  }
+
+  /** As {@link #unique}, but the same before and after the kernel has sent the request again. */
+  public long number() {
+    return unique() & Long.MAX_VALUE;
+  }
+
   public InodeId node() {
     return inode(Header.NODE);
   }

@@ -35,6 +35,20 @@ public final class DeviceChannel implements FuseChannel {
     this.fd = fd;
   }
 
+  /** False if the mount has ended. */
+  public boolean isConnected() {
+    long pollfd = Memory.allocate(Long.BYTES);
+    Memory.putLong(pollfd, Integer.toUnsignedLong(fd)); // without events, only an error counts
+    boolean connected = LIBC.poll(pollfd, 1, 0) <= 0;
+    Memory.free(pollfd);
+    return connected;
+  }
+
+  /** From now on {@link #receive} sleeps, whatever an earlier process has set. */
+  public void block() {
+    LIBC.fcntl(fd, LibC.F_SETFL, LIBC.fcntl(fd, LibC.F_GETFL, 0) & ~LibC.O_NONBLOCK);
+  }
+
   /** From now on {@link #tryReceive} returns at once. */
   void doNotBlock() {
     int flags = LIBC.fcntl(fd, LibC.F_GETFL, 0);

@@ -58,6 +58,34 @@ final class InodeLocks {
     }
   }
 
+  /**
+   * Releases all bytes of the owner but those of these ranges. Their kinds stay as they are here.
+   *
+   * @return false if the owner did not have all of them; then it has none now
+   */
+  boolean keepOnly(LockOwner owner, List<FileLock> kept) {
+    Held own = held.get(owner);
+    if (own == null) {
+      return false;
+    }
+    LockRanges lacking = new LockRanges();
+    LockRanges surplus = new LockRanges();
+    surplus.set(0, Long.MAX_VALUE, false);
+    for (FileLock lock : kept) {
+      if (lock.getFirst() >= 0 && lock.getFirst() <= lock.getLast()) {
+        lacking.set(lock.getFirst(), lock.getLast(), false);
+        surplus.clear(lock.getFirst(), lock.getLast());
+      }
+    }
+    own.ranges.all().forEach(range -> lacking.clear(range.first(), range.last()));
+    if (lacking.isEmpty()) {
+      surplus.all().forEach(range -> release(owner, range.first(), range.last()));
+    } else {
+      held.remove(owner);
+    }
+    return lacking.isEmpty();
+  }
+
   boolean covers(FileLock lock) {
     Held own = held.get(LockOwner.of(lock));
     return own != null && own.ranges.covers(lock.getFirst(), lock.getLast(), isExclusive(lock));

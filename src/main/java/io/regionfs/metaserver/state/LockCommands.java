@@ -285,4 +285,35 @@ public final class LockCommands {
       locks.waiting().forEach(wait -> waitForGraph.added(locks, wait));
     }
   }
+
+  /**
+   * Withdraws the requests of a node's owners in an inode, and releases what they hold beyond these
+   * ranges. An owner that does not hold all of its ranges loses the others, too.
+   *
+   * @return the ranges that are still held
+   */
+  List<FileLock> keepOnly(Inode inode, int node, List<FileLock> kept) {
+    Opens opens = inode.opens;
+    InodeLocks locks = opens == null ? null : opens.locks();
+    List<LockOwner> owners = locks == null ? List.of() : locks.ownersOf(node);
+    List<FileLock> held = new ArrayList<>();
+    if (opens == null || locks == null || owners.isEmpty()) {
+      return held;
+    }
+    change(
+        inode,
+        opens,
+        locks,
+        () -> {
+          for (LockOwner owner : owners) {
+            waits(locks, owner).forEach(wait -> withdraw(locks, wait));
+            List<FileLock> own =
+                kept.stream().filter(lock -> LockOwner.of(lock).equals(owner)).toList();
+            if (locks.keepOnly(owner, own)) {
+              held.addAll(own);
+            }
+          }
+        });
+    return held;
+  }
 }

@@ -199,11 +199,16 @@ public final class Namespace {
     };
   }
 
-  /** Adds a node. A node that joins has nothing open, so opens from before its restart end here. */
+  /** Adds a node. Opens from before its restart end here, unless it has taken over its mount. */
   private Reply addNode(AddNode node, Stamp now) {
-    Nodes.Member member = nodes.add(node, now);
-    sessions.endAll(member.id());
-    return Reply.newBuilder().setJoined(JoinReply.newBuilder().setNode(member.id())).build();
+    Nodes.Member member = nodes.add(node.toBuilder().clearResumption().build(), now);
+    JoinReply.Builder joined = JoinReply.newBuilder().setNode(member.id());
+    if (node.hasResumption()) {
+      joined.setResumed(sessions.resume(member, node.getResumption()));
+    } else {
+      sessions.endAll(member.id());
+    }
+    return Reply.newBuilder().setJoined(joined).build();
   }
 
   private Reply delegated(Delegated batch, int revision) {

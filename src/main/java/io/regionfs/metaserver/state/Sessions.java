@@ -5,14 +5,22 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.AttributesList;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.CloseFiles;
+import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.OpenFiles;
 import io.regionfs.proto.Removal;
 import io.regionfs.proto.RemovalList;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.Resumed;
+import io.regionfs.proto.Resumption;
 import io.regionfs.proto.Settle;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * Carries out opens and closes, and keeps the write sessions of files.
@@ -184,5 +192,57 @@ final class Sessions {
         end(inode, node);
       }
     }
+  }
+
+  /**
+   * Keeps those opens and locks of a node that its new process has taken over; see {@link
+   * Resumption}.
+   */
+  Resumed resume(Nodes.Member member, Resumption kept) {
+    int node = member.id();
+    for (long id : kept.getFilesList()) {
+      Inode inode = inodes.find(id);
+      if (inode != null && inode.type() == FileType.FILE_TYPE_FILE && mayResume(inode, node)) {
+        begin(inode, node, false);
+      }
+    }
+    Set<Long> files = new HashSet<>(kept.getFilesList());
+    Set<Long> written = new HashSet<>(kept.getWrittenList());
+    Map<Long, List<FileLock>> locked =
+        kept.getLocksList().stream().collect(Collectors.groupingBy(FileLock::getInode));
+    Set<FileLock> held = new HashSet<>();
+    for (long id :
+        member.opens().filter(id -> id >= kept.getFirst() && id <= kept.getLast()).toList()) {
+      Inode inode = inodes.find(id);
+      if (inode == null || inode.opens == null || !files.contains(id)) {
+        nodes.closed(node, id);
+        if (inode != null) {
+          end(inode, node);
+        }
+        continue;
+      }
+      if (inode.opens.writes(node) && !written.contains(id)) {
+        inodes.touch(inode);
+        inode.opens.closeWrite(node);
+      }
+      held.addAll(locks.keepOnly(inode, node, locked.getOrDefault(id, List.of())));
+    }
+    Resumed.Builder resumed = Resumed.newBuilder();
+    IntStream.range(0, kept.getLocksCount())
+        .filter(i -> !held.contains(kept.getLocks(i)))
+        .forEach(resumed::addLostLocks);
+    return resumed.build();
+  }
+
+  /**
+   * Whether the file may be open under a lease of the node. Another node's delegation has ended all
+   * leases.
+   */
+  private boolean mayResume(Inode inode, int node) {
+    boolean open = inode.opens != null && inode.opens.isOpenBy(node);
+    return !open
+        && !inode.isDead()
+        && (!inodes.delegations().isDelegated(inode.id)
+            || inodes.delegations().holder(inode.id) == node);
   }
 }

@@ -34,6 +34,7 @@ class MountFlagsTest {
                 true,
                 false,
                 2,
+                false,
                 List.of("nosuid")));
   }
 

@@ -15,7 +15,7 @@ public class TwinsTest {
   private static final int PAGE = 4096;
   private static final int PAGES = 100;
 
-  private final Twins twins = new Twins();
+  private final Twins twins = new Twins((address, page, zeroedFrom) -> {});
   private final Map<Long, long[]> model = new LinkedHashMap<>();
   private final Set<Long> given = new TreeSet<>();
   private long nextAddress = 1;

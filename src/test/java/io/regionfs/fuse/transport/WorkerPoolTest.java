@@ -11,6 +11,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.restart.MountRecords;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashMap;
@@ -47,7 +48,8 @@ public class WorkerPoolTest {
   private final FakeChannel channel = new FakeChannel();
 
   private DeviceRequestLoop pool(int maxThreads) {
-    RequestService service = new RequestService(channel, fileSystem, clock, false);
+    RequestService service =
+        new RequestService(channel, fileSystem, clock, false, MountRecords.inMemory());
     DeviceRequestLoop pool =
         new DeviceRequestLoop(channel, service, fileSystem::newBuffer, clock, maxThreads);
     pool.start();

@@ -8,6 +8,8 @@ import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
+import io.regionfs.restart.HolderNote;
+import io.regionfs.restart.MountRecords;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -114,6 +116,7 @@ final class HostProcesses {
       words.add("--memory=" + self.settings().memory());
     }
     words.add("--memory-dir=" + self.settings().memoryDirectory());
+    words.addAll(List.of("-o", "restart"));
     self.settings().options().forEach(list -> words.addAll(List.of("-o", list)));
     return words;
   }
@@ -153,7 +156,16 @@ final class HostProcesses {
    * an orderly end would wait for hosts that have ended already.
    */
   void remove(ClusterPlan plan) throws IOException, InterruptedException {
+    Path memory =
+        Path.of(plan.member(host).orElseThrow().settings().memoryDirectory())
+            .resolve(Directories.ofThisProcess().memory(work.node()).getFileName());
+    MountRecords.discard(memory); // so that no other node takes over
+    Path holder = running.holderNote(mountPoint);
+    HolderNote note = entry().isPresent() ? HolderNote.read(holder) : null;
     List<ProcessHandle> all = new ArrayList<>(ProcessHandle.current().descendants().toList());
+    if (note != null && note.isHeld()) {
+      ProcessHandle.of(note.node()).ifPresent(all::add);
+    }
     processOf(work.node()).ifPresent(all::add);
     processOf(work.replica()).ifPresent(all::add);
     all.forEach(ProcessHandle::destroyForcibly);
@@ -166,10 +178,10 @@ final class HostProcesses {
     }
     if (entry.isPresent() && entry().isPresent()) {
       running.remove(entry.get());
+      boolean unused = await(() -> !HolderNote.read(holder).isHeld(), END);
+      Files.deleteIfExists(holder);
     }
-    Path memory =
-        Path.of(plan.member(host).orElseThrow().settings().memoryDirectory())
-            .resolve(Directories.ofThisProcess().memory(work.node()).getFileName());
+
     if (Files.isDirectory(memory) && !LentDirectory.remove(memory).isEmpty()) {
       throw new CommandException(
           memory + " has files that are in use or not RegionFS's: remove it");

@@ -1,0 +1,22 @@
+package io.regionfs.cli;
+
+import java.nio.file.Path;
+import java.util.List;
+
+/** How to start this program again. It makes no logger, because a node chooses its log later. */
+final class ThisProgram {
+  private ThisProgram() {}
+
+  static List<String> words() {
+    String launcher = System.getProperty("regionfs.launcher");
+    if (launcher != null) {
+      return List.of(launcher);
+    }
+    return List.of(
+        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+        "-Djava.library.path=" + System.getProperty("java.library.path"),
+        "-cp",
+        System.getProperty("java.class.path"),
+        Main.class.getName());
+  }
+}

@@ -1,0 +1,127 @@
+package io.regionfs.daemon;
+
+import io.regionfs.meta.Membership;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.FileLock;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Resumed;
+import io.regionfs.proto.Resumption;
+import io.regionfs.restart.HandleRecords;
+import io.regionfs.restart.LockRecords;
+import io.regionfs.restart.MountRecords;
+import io.regionfs.restart.RequestRecords;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * Has the metadata service keep exactly those opens and locks of an earlier process that the kernel
+ * still has.
+ */
+final class InheritedOpens {
+  /** Of files and of locks in one call. With the locks of one more file, they fit into it. */
+  private static final int MOST_AT_ONCE = 8_000;
+
+  private final MountRecords records;
+
+  InheritedOpens(MountRecords records) {
+    this.records = records;
+  }
+
+  /** Those that are open, and those that a request may still open. */
+  Set<InodeId> files() {
+    Set<InodeId> files = new HashSet<>(records.requests().newInodes());
+    records.handles().files().forEach(file -> files.add(file.inode()));
+    return files;
+  }
+
+  /** Ends nothing, and opens the files that were open under leases, which a join ends. */
+  Resumption keepingAll() {
+    return Resumption.newBuilder()
+        .addAllFiles(files().stream().map(InodeId::value).limit(10L * MOST_AT_ONCE).toList())
+        .build();
+  }
+
+  /** Finds out what became of the commands that the service may have got. */
+  void resolveCommands(MetadataClient metadata) throws IOException {
+    records
+        .requests()
+        .resolveSent(
+            (client, sequence) -> {
+              Reply reply = metadata.outcomeOf(client, sequence);
+              if (reply == null) {
+                return RequestRecords.Outcome.UNKNOWN;
+              }
+              return reply.getErrno() == 0
+                  ? RequestRecords.Outcome.done(reply.getAttributes().getInode())
+                  : RequestRecords.Outcome.NOT_DONE;
+            });
+  }
+
+  /**
+   * Ends all other opens and locks. Returns the owners whose locks the service does not have any
+   * more.
+   */
+  Set<LockRecords.Owner> reconcile(Membership membership) {
+    List<HandleRecords.File> handles = records.handles().files();
+    Set<InodeId> written =
+        handles.stream()
+            .filter(HandleRecords.File::isWritten)
+            .map(HandleRecords.File::inode)
+            .collect(Collectors.toSet());
+    Set<Long> open = handles.stream().map(HandleRecords.File::handle).collect(Collectors.toSet());
+    Map<InodeId, Set<FileLock>> locks =
+        records.locks().inherited().stream()
+            .filter(lock -> open.contains(lock.handle()))
+            .collect(
+                Collectors.groupingBy(
+                    lock -> lock.owner().inode(),
+                    Collectors.mapping(
+                        lock -> message(lock, membership.node()), Collectors.toSet())));
+    Set<LockRecords.Owner> lost = new HashSet<>();
+    Resumption.Builder kept = Resumption.newBuilder().setFirst(1);
+    for (InodeId file :
+        files().stream().sorted(Comparator.comparingLong(InodeId::value)).toList()) {
+      kept.addFiles(file.value()).addAllLocks(locks.getOrDefault(file, Set.of()));
+      if (written.contains(file)) {
+        kept.addWritten(file.value());
+      }
+      if (kept.getFilesCount() + kept.getLocksCount() >= MOST_AT_ONCE) {
+        send(membership, kept.setLast(file.value()).build(), lost);
+        kept.clear().setFirst(file.value() + 1);
+      }
+    }
+    send(membership, kept.setLast(Long.MAX_VALUE).build(), lost);
+    return lost;
+  }
+
+  private static FileLock message(LockRecords.Lock lock, NodeId node) {
+    return FileLock.newBuilder()
+        .setInode(lock.owner().inode().value())
+        .setNode(node.value())
+        .setOwner(lock.owner().number())
+        .setFlock(lock.owner().flock())
+        .setFirst(lock.range().first())
+        .setLast(lock.range().last())
+        .build();
+  }
+
+  private static void send(Membership membership, Resumption kept, Set<LockRecords.Owner> lost) {
+    Resumed resumed = membership.resume(kept);
+    List<FileLock> dropped =
+        resumed == null
+            ? kept.getLocksList()
+            : resumed.getLostLocksList().stream().map(kept::getLocks).toList();
+    dropped.forEach(
+        lock ->
+            lost.add(
+                new LockRecords.Owner(
+                    new InodeId(lock.getInode()), lock.getOwner(), lock.getFlock())));
+  }
+}

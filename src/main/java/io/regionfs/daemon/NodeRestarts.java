@@ -1,0 +1,277 @@
+package io.regionfs.daemon;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.NodeStatus;
+import io.regionfs.admin.RestartMessages;
+import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.fs.RegionFileSystem;
+import io.regionfs.fuse.MountHandover;
+import io.regionfs.model.Release;
+import io.regionfs.posix.Descriptors;
+import io.regionfs.posix.ThisProcess;
+import io.regionfs.restart.ConnectionHolder;
+import io.regionfs.restart.MountRecords;
+import io.regionfs.restart.TwinFile;
+import io.regionfs.restart.Waiter;
+import java.io.BufferedReader;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Prepares a node for being followed by another process, and hands its mount over on request
+ * (decision 54).
+ */
+final class NodeRestarts implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(NodeRestarts.class);
+  private static final int STDIN = 0;
+  private static final Duration APPENDS = Duration.ofSeconds(2);
+
+  /** With the address that the node listens at. */
+  private final NodeOptions options;
+
+  private final Launch launch;
+  private final MountRecords records;
+  private final Path directory;
+  private final Path note;
+  private final AtomicBoolean handingOver = new AtomicBoolean();
+
+  /** Null unless twins are in a file all the time. */
+  private volatile @Nullable TwinFile twins;
+
+  /** Whether the holder starts another process after a crash. */
+  private volatile boolean afterCrash;
+
+  private volatile String remark = "";
+
+  @GuardedBy("this")
+  private boolean ending;
+
+  NodeRestarts(NodeOptions options, Launch launch, MountRecords records, RunningMounts running) {
+    this.options = options;
+    this.launch = launch;
+    this.records = records;
+    this.directory = LentDirectory.base(options);
+    this.note = running.holderNote(options.mountPoint());
+  }
+
+  MountRecords records() {
+    return records;
+  }
+
+  NodeStatus.Restarts status() {
+    MountRecords.Restarts counts = records.restarts();
+    return new NodeStatus.Restarts(afterCrash, counts.planned(), counts.crashes());
+  }
+
+  /** Why {@code -o restart} has no effect; empty: it has, or was not given. */
+  String remark() {
+    return remark;
+  }
+
+  /** Called before the kernel gets any page. */
+  void beforeMounting(RegionFileSystem fileSystem) throws IOException {
+    if (records.isInherited()) {
+      TwinFile.setAside(directory);
+    } else {
+      MountRecords.discard(directory);
+      Files.deleteIfExists(note);
+    }
+    if (options.flags().restart()) {
+      TwinFile file = TwinFile.create(directory);
+      twins = file;
+      fileSystem.twins().keepIn(file);
+    }
+  }
+
+  /** For a new mount. It works without a holder, too. */
+  void mounted(MountHandover mount) throws IOException {
+    if (!options.flags().restart()) {
+      return;
+    }
+    try {
+      requirePossible(mount);
+      records.keepIn(directory);
+      mount.hold(plan(true, 0));
+      afterCrash = true;
+    } catch (IOException e) {
+      MountRecords.discard(directory);
+      remark = "-o restart has no effect, because " + e.getMessage();
+      LOG.warn("{}", remark);
+    }
+  }
+
+  /** For a mount that this process is about to serve instead of another one. */
+  void inherited(MountHandover mount) throws IOException {
+    afterCrash = options.flags().restart();
+    mount.hold(plan(afterCrash, 0));
+    if (!afterCrash) {
+      MountRecords.discard(directory);
+    }
+  }
+
+  private static void requirePossible(MountHandover mount) throws IOException {
+    if (!mount.obstacle().isEmpty()) {
+      throw new IOException(mount.obstacle());
+    }
+  }
+
+  private ConnectionHolder.Plan plan(boolean restarts, long successor) {
+    return new ConnectionHolder.Plan(
+        note,
+        launch.inBackground() ? options.stateDirectory().resolve(Launch.LOG_FILE) : null,
+        launch.waiter(),
+        restarts ? MountRecords.file(directory) : null,
+        launch.command(options.commandLine(), Launch.AFTER_CRASH),
+        successor);
+  }
+
+  RestartMessages.Running running() {
+    return new RestartMessages.Running(
+        options.commandLine(), Release.version(), records.restarts().planned());
+  }
+
+  /**
+   * Hands the mount over to a new process, and ends this one. Nothing is closed: the new process
+   * finds everything as after a crash at a moment without requests.
+   *
+   * @throws CommandException if this process goes on
+   */
+  ControlCommand.Empty handOver(RestartMessages.Restart request, NodeParts parts) {
+    if (!handingOver.compareAndSet(false, true)) {
+      throw new CommandException("it is being restarted already");
+    }
+    MountHandover mount = parts.mount().handover();
+    Process successor = null;
+    try {
+      requirePossible(mount);
+      successor = startSuccessor(request, mount.descriptor());
+      awaitWarm(successor);
+      mount.expireCaches();
+      mount.pause();
+      if (!records.appends().pause(APPENDS)) {
+        throw new IOException("appends of other hosts do not end: try again later");
+      }
+      leaveTo(successor, parts);
+      throw new IOException("this process cannot end");
+    } catch (IOException | InterruptedException e) {
+      LOG.warn("Not restarted: {}", e.getMessage());
+      throw new CommandException("the running process goes on, because " + e.getMessage(), e);
+    } finally {
+      if (successor != null) {
+        successor.destroyForcibly();
+      }
+      records.handedOver(false);
+      records.appends().goOn();
+      mount.goOn();
+      handingOver.set(false);
+    }
+  }
+
+  private Process startSuccessor(RestartMessages.Restart request, int connection)
+      throws IOException {
+    List<String> command =
+        new Launch(request.program(), launch.inBackground(), launch.waiter())
+            .command(
+                request.commandLine(), Launch.AFTER_HANDOVER, Long.toString(MountRecords.VERSION));
+    ProcessBuilder builder =
+        new ProcessBuilder(command)
+            .directory(new File("/"))
+            .redirectInput(ProcessBuilder.Redirect.INHERIT)
+            .redirectError(ProcessBuilder.Redirect.INHERIT);
+    if (request.javaOptions() != null) {
+      builder.environment().put("REGIONFS_JAVA_OPTS", request.javaOptions());
+    }
+    return Descriptors.startWith(builder, connection, STDIN);
+  }
+
+  private void awaitWarm(Process successor) throws IOException {
+    CompletableFuture<Boolean> warm = new CompletableFuture<>();
+    var unused =
+        warm.completeOnTimeout(false, ConnectionHolder.PATIENCE.toSeconds(), TimeUnit.SECONDS)
+            .thenAccept(
+                inTime -> {
+                  if (!inTime) {
+                    successor.destroyForcibly();
+                  }
+                });
+    String reason =
+        launch.inBackground()
+            ? "see the logs in " + options.stateDirectory()
+            : "see the output of the mount";
+    try (BufferedReader said = successor.inputReader(StandardCharsets.UTF_8)) {
+      for (String line = said.readLine(); line != null; line = said.readLine()) {
+        if (line.equals(Launch.WARM) && warm.complete(true)) {
+          return;
+        }
+        reason = line.startsWith(Launch.FAILED) ? line.substring(Launch.FAILED.length()) : reason;
+      }
+    }
+    throw new IOException("the new one cannot start: " + reason);
+  }
+
+  /** If the successor fails from here on, the holder starts one with the present options. */
+  private synchronized void leaveTo(Process successor, NodeParts parts) throws IOException {
+    if (ending || !successor.isAlive()) {
+      throw new IOException(ending ? "it is being unmounted" : "the new one has ended");
+    }
+    if (!parts.session().membership().isLeaseHeld()) {
+      throw new IOException("the metadata service does not answer: try again later");
+    }
+    if (!records.isComplete()) {
+      throw new IOException(directory + " is full: free some memory there");
+    }
+    try {
+      if (twins == null) {
+        try (TwinFile file = TwinFile.create(directory)) {
+          parts.fileSystem().twins().saveTo(file);
+        }
+      }
+      if (!afterCrash) {
+        records.keepIn(directory);
+      }
+      records.handedOver(true);
+      parts.mount().handover().hold(plan(true, successor.pid()));
+    } catch (IOException e) {
+      if (!afterCrash) {
+        MountRecords.discard(directory);
+      }
+      throw e;
+    }
+    LOG.info("Hands the mount over to process {}", successor.pid());
+    if (launch.waiter() == ProcessHandle.current().pid()) {
+      Waiter.become(note, List.of());
+    }
+    ThisProcess.exitAtOnce(0);
+  }
+
+  /** The node ends as it was asked to. From now on no other process takes over. */
+  synchronized void end() throws IOException {
+    ending = true;
+    MountRecords.discard(directory);
+  }
+
+  /** Called when the mount and the filesystem are closed. */
+  @Override
+  public void close() throws IOException {
+    TwinFile file = twins;
+    if (file != null) {
+      file.close();
+    }
+    Files.deleteIfExists(note);
+  }
+}

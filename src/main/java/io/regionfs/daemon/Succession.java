@@ -1,0 +1,270 @@
+package io.regionfs.daemon;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.client.Addresses;
+import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.daemon.state.StateLock;
+import io.regionfs.delegation.JournalReplay;
+import io.regionfs.fs.RegionFileSystem;
+import io.regionfs.fuse.FuseMount;
+import io.regionfs.fuse.MountHandover;
+import io.regionfs.fuse.UnansweredRequests;
+import io.regionfs.meta.Membership;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.posix.Descriptors;
+import io.regionfs.posix.Processes;
+import io.regionfs.posix.ThisProcess;
+import io.regionfs.proto.Resumption;
+import io.regionfs.restart.ConnectionHolder;
+import io.regionfs.restart.HolderNote;
+import io.regionfs.restart.LockRecords;
+import io.regionfs.restart.MountRecords;
+import io.regionfs.restart.RequestRecords;
+import io.regionfs.restart.TwinFile;
+import io.regionfs.threads.DaemonThreads;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The steps by which a starting node takes over the mount of an earlier process, in the order of
+ * the methods. A planned restart and a crash differ only in the first step. The connection is this
+ * process's stdin. The process may be killed at any step: the next one then begins again.
+ */
+final class Succession {
+  private static final Logger LOG = LoggerFactory.getLogger(Succession.class);
+  private static final long POLL_MILLIS = 2;
+
+  /** How long the earlier process may take to end by itself, and how long at all. */
+  private static final long STUCK_NANOS = Duration.ofMillis(100).toNanos();
+
+  private static final long END_NANOS = Duration.ofSeconds(10).toNanos();
+
+  /** A process that ends sooner after it has taken over counts as one that keeps crashing. */
+  private static final Duration SETTLED = Duration.ofSeconds(1);
+
+  /** By then the threads have received all requests that the kernel has sent again. */
+  private static final Duration RESENT = Duration.ofSeconds(10);
+
+  private final NodeOptions options;
+  private final boolean planned;
+  private final Path directory;
+  private final Path note;
+  private final int connection;
+  private @Nullable MountRecords records;
+
+  /** The earlier process has served no request since then, by {@link System#nanoTime}. */
+  private long silentSince;
+
+  private Set<LockRecords.Owner> lostLocks = Set.of();
+
+  Succession(NodeOptions options, boolean planned, RunningMounts running) throws IOException {
+    this.options = options;
+    this.planned = planned;
+    this.directory = LentDirectory.base(options);
+    this.note = running.holderNote(options.mountPoint());
+    this.connection = Descriptors.takeStdin();
+    this.silentSince = System.nanoTime() - ThisProcess.age().toNanos();
+  }
+
+  /**
+   * Gets ready while the earlier process still serves the mount, and returns when that hands it
+   * over.
+   */
+  void awaitHandover() throws IOException, InterruptedException {
+    long parent = ProcessHandle.current().parent().map(ProcessHandle::pid).orElse(0L);
+    long start = Processes.startOf(parent);
+    var unused = options.fuseOptions(); // refuses what this user may not ask for
+    Rehearsal.run(options);
+    System.out.println(Launch.WARM);
+    System.out.flush();
+    while (true) {
+      boolean running = Processes.isRunning(parent, start);
+      if (HolderNote.read(note).node() == ProcessHandle.current().pid()) {
+        break;
+      }
+      if (!running) {
+        throw new IOException("the running process has ended before it handed over");
+      }
+      TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+    }
+    silentSince = System.nanoTime();
+  }
+
+  /**
+   * Takes the state directory, when the earlier process has let go of it and of its ports. The
+   * caller closes the lock.
+   */
+  @SuppressWarnings("MustBeClosedChecker")
+  StateLock awaitEnd() throws IOException, InterruptedException {
+    long start = System.nanoTime();
+    StateLock lock = null;
+    while (lock == null) {
+      try {
+        lock = StateLock.take(options.stateDirectory());
+      } catch (CommandException e) {
+        helpToEnd(start, String.valueOf(e.getMessage()));
+      }
+    }
+    InetSocketAddress listen = Objects.requireNonNull(options.listen());
+    while (!Addresses.pairIsFree(listen.getAddress(), listen.getPort())) {
+      helpToEnd(start, "cannot listen at " + Addresses.text(listen) + ", or at the next port");
+    }
+    return lock;
+  }
+
+  private void helpToEnd(long start, String obstacle) throws IOException, InterruptedException {
+    long waited = System.nanoTime() - start;
+    if (waited > END_NANOS) {
+      throw new IOException(obstacle);
+    }
+    MountRecords.Writer earlier = waited > STUCK_NANOS ? MountRecords.writerIn(directory) : null;
+    if (earlier != null && (earlier.handedOver() || Processes.startOf(earlier.pid()) == 0)) {
+      UnansweredRequests.refuseThoseOf(earlier.pid(), connection);
+    }
+    TimeUnit.MILLISECONDS.sleep(earlier == null ? POLL_MILLIS : 10 * POLL_MILLIS);
+  }
+
+  /** The caller closes the records. */
+  MountRecords inherit() throws IOException {
+    MountRecords inherited = MountRecords.inherit(directory);
+    records = inherited;
+    inherited.handedOver(false);
+    if (inherited.earlyEnds() >= ConnectionHolder.MOST_ATTEMPTS) {
+      MountRecords.discard(directory);
+      throw new IOException(
+          "it keeps crashing: "
+              + inherited.earlyEnds()
+              + " processes in a row have ended within "
+              + SETTLED.toSeconds()
+              + " s");
+    }
+    if (!planned) {
+      LOG.warn("The last process has ended unexpectedly: this one takes over its mount");
+    }
+    return inherited;
+  }
+
+  private MountRecords records() {
+    return Objects.requireNonNull(records);
+  }
+
+  /**
+   * Waits until the names and attributes have expired that the earlier process gave the kernel.
+   * Other hosts may change them as soon as this process answers a recall or joins.
+   *
+   * @return what the join keeps
+   */
+  Resumption beforeJoining(MetadataClient metadata) throws InterruptedException {
+    InheritedOpens opens = new InheritedOpens(records());
+    metadata.inheritOpens(opens.files());
+    TimeUnit.NANOSECONDS.sleep(silentSince + records().cacheTime().toNanos() - System.nanoTime());
+    return opens.keepingAll();
+  }
+
+  void beforeReplay(List<Path> journal) throws IOException {
+    records()
+        .requests()
+        .resolveJournaled(
+            (id, number) ->
+                JournalReplay.has(journal, id, number)
+                    ? RequestRecords.Outcome.done(0)
+                    : RequestRecords.Outcome.NOT_DONE);
+  }
+
+  /**
+   * The journal may have made files that are open, or closed some that are open again under the
+   * delegation.
+   */
+  void beforeReturningDirectories(Membership membership) {
+    var unused = membership.resume(new InheritedOpens(records()).keepingAll());
+  }
+
+  void afterReplay(MetadataClient metadata, Membership membership) throws IOException {
+    InheritedOpens opens = new InheritedOpens(records());
+    opens.resolveCommands(metadata);
+    metadata.inheritOpens(opens.files());
+    lostLocks = opens.reconcile(membership);
+    if (!lostLocks.isEmpty()) {
+      LOG.warn(
+          "The lease had run out: {} owners have lost their locks, and get EIO", lostLocks.size());
+    }
+  }
+
+  /** The caller closes the mount. */
+  @SuppressWarnings("MustBeClosedChecker")
+  FuseMount takeOver(RegionFileSystem fileSystem, MetadataClient metadata, NodeRestarts restarts)
+      throws IOException, InterruptedException {
+    MountRecords inherited = records();
+    FuseMount mount =
+        FuseMount.takeOver(
+            options.mountPoint(),
+            fileSystem,
+            options.fuseOptions(),
+            inherited,
+            new FuseMount.Takeover() {
+              @Override
+              public int descriptor() {
+                return connection;
+              }
+
+              @Override
+              public Set<LockRecords.Owner> lostLocks() {
+                return lostLocks;
+              }
+
+              @Override
+              public boolean expectsCrashes() {
+                return options.flags().restart();
+              }
+
+              @Override
+              public void reopened(MountHandover handover) throws IOException {
+                TwinFile.readInherited(directory, fileSystem::resumeTwin);
+                TwinFile.dropInherited(directory);
+                restarts.inherited(handover);
+                inherited.tookOver(planned);
+              }
+            });
+    LOG.info(
+        "Programs have waited for about {} ms",
+        TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - silentSince));
+    metadata.inheritOpens(Set.copyOf(inherited.requests().newInodes()));
+    after(planned ? Duration.ZERO : SETTLED, inherited::settled);
+    after(
+        RESENT,
+        () -> {
+          inherited.requests().dropInherited();
+          metadata.inheritOpens(Set.of());
+        });
+    return mount;
+  }
+
+  private static void after(Duration time, Runnable task) {
+    CompletableFuture.delayedExecutor(
+            time.toMillis(), TimeUnit.MILLISECONDS, work -> DaemonThreads.start(work, "succession"))
+        .execute(task);
+  }
+
+  /** Leaves the reason for the holder, which reports it if it gives up. */
+  void failed(Exception failure) {
+    try {
+      if (HolderNote.read(note).node() == ProcessHandle.current().pid()) {
+        HolderNote.explain(note, String.valueOf(failure.getMessage()));
+      }
+    } catch (IOException e) {
+      failure.addSuppressed(e);
+    }
+  }
+}

@@ -1,0 +1,90 @@
+package io.regionfs.fuse;
+
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Finds a moment at which no request is in progress, and keeps it so. Threads then wait here with
+ * the requests that they have received; the kernel sends these again to the next process. Passing
+ * the open gate costs two atomic updates. Safe for use by many threads.
+ */
+final class RequestGate {
+  /** No request begins. Notices still do, because requests in progress may need them. */
+  private static final int DRAINING = 1 << 29;
+
+  /** Nothing is in progress, and nothing begins. */
+  private static final int SHUT = 1 << 30;
+
+  private static final long FIRST_ATTEMPT_NANOS = Duration.ofMillis(25).toNanos();
+  private static final long LONGEST_ATTEMPT_NANOS = Duration.ofMillis(400).toNanos();
+  private static final long POLL_NANOS = 100_000;
+
+  /** The bits above, and the number of requests and notices in progress. */
+  private final AtomicInteger state = new AtomicInteger();
+
+  /** {@link #leave} must follow. */
+  void enterRequest() {
+    enter(DRAINING);
+  }
+
+  /** For a notice that waits for requests. {@link #leave} must follow. */
+  void enterNotice() {
+    enter(SHUT);
+  }
+
+  private void enter(int barrier) {
+    while ((state.incrementAndGet() & barrier) != 0) {
+      leave();
+      awaitOpen(barrier);
+    }
+  }
+
+  void leave() {
+    state.decrementAndGet();
+  }
+
+  private synchronized void awaitOpen(int barrier) {
+    boolean interrupted = false;
+    while ((state.get() & barrier) != 0) {
+      try {
+        wait();
+      } catch (InterruptedException e) {
+        interrupted = true;
+      }
+    }
+    if (interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /**
+   * A request in progress may wait for one that the gate holds back. So the gate opens again
+   * between attempts.
+   *
+   * @return false if there was no such moment in time; the gate is open then
+   */
+  boolean shut(Duration patience) {
+    long end = System.nanoTime() + patience.toNanos();
+    for (long nanos = FIRST_ATTEMPT_NANOS;
+        System.nanoTime() - end < 0;
+        nanos = Math.min(2 * nanos, LONGEST_ATTEMPT_NANOS)) {
+      state.updateAndGet(now -> now | DRAINING);
+      for (long start = System.nanoTime();
+          System.nanoTime() - start < nanos;
+          LockSupport.parkNanos(POLL_NANOS)) {
+        if (state.compareAndSet(DRAINING, DRAINING | SHUT)) {
+          return true;
+        }
+      }
+      open();
+      LockSupport.parkNanos(nanos);
+    }
+    return false;
+  }
+
+  synchronized void open() {
+    state.updateAndGet(now -> now & ~(DRAINING | SHUT));
+    notifyAll();
+  }
+}

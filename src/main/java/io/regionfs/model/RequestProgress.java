@@ -1,0 +1,72 @@
+package io.regionfs.model;
+
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Notes how far the change has come that the calling thread makes for a program. If the process
+ * ends before it has answered, the next process then carries out the request exactly once (decision
+ * 54).
+ */
+public interface RequestProgress {
+  /** The changes that must not be made twice. A request makes at most one. */
+  enum Change {
+    CREATE,
+    LINK,
+    REMOVE,
+    RENAME,
+    SET_XATTR,
+    REMOVE_XATTR,
+    APPEND
+  }
+
+  /** Notes nothing. */
+  RequestProgress NONE = new RequestProgress() {};
+
+  /** Set while the thread serves a request that makes a change. */
+  ThreadLocal<@Nullable RequestProgress> CURRENT = new ThreadLocal<>();
+
+  /** That of the calling thread if its request is for this change; otherwise {@link #NONE}. */
+  static RequestProgress of(@Nullable Change change) {
+    RequestProgress current = change == null ? null : CURRENT.get();
+    return current != null && current.change() == change ? current : NONE;
+  }
+
+  default @Nullable Change change() {
+    return null;
+  }
+
+  /** The command is about to be sent to the metadata service under this number. */
+  default void sending(long client, long sequence) {}
+
+  /** The command is about to enter the journal of delegated directories under this number. */
+  default void journaling(long journal, long number, long newInode) {}
+
+  /**
+   * @param newInode that the command has made; 0: none
+   */
+  default void done(long newInode) {}
+
+  /** The command was refused, and has changed nothing. */
+  default void refused() {}
+
+  /** The next process could not find out whether the command was carried out. */
+  default void untraceable() {}
+
+  /**
+   * An append that a home may have carried out.
+   *
+   * @param since by {@link System#nanoTime}, which all processes of a host share
+   */
+  record Append(long id, long layoutVersion, long since) {}
+
+  /** The append that an earlier process has begun for this request; null: there is none. */
+  default @Nullable Append earlierAppend() {
+    return null;
+  }
+
+  /** An append is about to begin. Returns its id. */
+  default long appending(long layoutVersion) {
+    return ThreadLocalRandom.current().nextLong();
+  }
+}

@@ -1,0 +1,55 @@
+package io.regionfs.posix;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+
+/** Ends or replaces this process without the JVM's shutdown. Source: exit_group(2), execve(2). */
+public final class ThisProcess {
+  private static final long EXIT_GROUP = Architecture.choose(231, 94);
+  private static final long EXECVE = Architecture.choose(59, 221);
+  private static final long NANOS_PER_TICK = 10_000_000;
+
+  private ThisProcess() {}
+
+  /** Unlike {@link Runtime#halt}, this does not wait for threads that are in system calls. */
+  public static void exitAtOnce(int code) {
+    LibC.INSTANCE.syscall(EXIT_GROUP, code, 0, 0, 0, 0, 0);
+  }
+
+  /** The program keeps only stdin, stdout and stderr. Returns only if it cannot be started. */
+  public static void replaceBy(
+      String program, List<String> arguments, Map<String, String> environment) {
+    List<String> variables =
+        environment.entrySet().stream().map(one -> one.getKey() + "=" + one.getValue()).toList();
+    Descriptors.closeOthersOnExec();
+    LibC.INSTANCE.syscall(EXECVE, string(program), strings(arguments), strings(variables), 0, 0, 0);
+  }
+
+  private static long strings(List<String> texts) {
+    long array = Memory.allocate((texts.size() + 1L) * Long.BYTES);
+    for (int i = 0; i <= texts.size(); i++) {
+      Memory.putLong(array + (long) i * Long.BYTES, i < texts.size() ? string(texts.get(i)) : 0);
+    }
+    return array;
+  }
+
+  private static long string(String text) {
+    byte[] bytes = (text + "\0").getBytes(StandardCharsets.UTF_8);
+    long address = Memory.allocate(bytes.length);
+    Memory.put(address, bytes, 0, bytes.length);
+    return address;
+  }
+
+  /** For how long this process has run at least, with the launcher that it was before. */
+  public static Duration age() throws IOException {
+    double uptime = Double.parseDouble(Files.readString(Path.of("/proc/uptime")).split(" ", 2)[0]);
+    long start = Processes.startOf(ProcessHandle.current().pid());
+    long nanos = (long) (uptime * 1e9) - (start + 1) * NANOS_PER_TICK;
+    return Duration.ofNanos(start == 0 ? 0 : Math.max(0, nanos));
+  }
+}

@@ -1,0 +1,208 @@
+package io.regionfs.restart;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.restart.RecordTable.Header;
+import io.regionfs.restart.RecordTable.Kind;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The last append of each lane ({@link AppendIds}) to the regions of this home. So an append is
+ * made once, whether its sender or this home is restarted before the answer. The callers have the
+ * region's turn to append. Safe for use by many threads.
+ */
+public final class AppendRecords {
+  /** The offset of an append that was not made. */
+  public static final long NOT_MADE = -1;
+
+  private static final int MOST_LANES = 16_384;
+
+  /** The fields of a record. */
+  private static final int ID = 0;
+
+  private static final int INODE = 1;
+  private static final int STATE = 2;
+  private static final int OFFSET = 3;
+  private static final int END = 4;
+
+  /** In progress at the size {@link #OFFSET}. It moves the size to {@link #END} in one step. */
+  private static final long BEGUN = 0;
+
+  private static final long MADE = 1;
+
+  /** It has failed, but the size has moved. The backups know it if this process repeats it. */
+  private static final long DOUBTFUL = 2;
+
+  private static final long UNKNOWN = 3;
+
+  /** The {@link #END} if the kernel may append too, so that the size proves nothing. */
+  private static final long ANY_END = -1;
+
+  private final RecordTable table;
+
+  /** The slots by lane, the oldest first. */
+  @GuardedBy("this")
+  private final Map<Long, Integer> lanes = new LinkedHashMap<>();
+
+  /** The ids of the appends between {@link #begin} and their end. */
+  @GuardedBy("this")
+  private final Set<Long> inProgress = new HashSet<>();
+
+  @GuardedBy("this")
+  private boolean paused;
+
+  AppendRecords(RecordTable table) {
+    this.table = table;
+    table.all(Kind.APPEND).forEach(slot -> lanes.put(AppendIds.laneOf(table.get(slot, ID)), slot));
+  }
+
+  /**
+   * Decides the appends that an earlier process had begun. Called before anybody else can append.
+   *
+   * @param sizes of the regions; negative if there is no such region
+   */
+  public synchronized void recover(ToLongFunction<InodeId> sizes) {
+    for (Iterator<Integer> all = lanes.values().iterator(); all.hasNext(); ) {
+      int slot = all.next();
+      long state = table.get(slot, STATE);
+      long size = state == BEGUN ? sizes.applyAsLong(new InodeId(table.get(slot, INODE))) : -1;
+      if (size == table.get(slot, OFFSET)) {
+        table.remove(slot);
+        all.remove();
+      } else if (state != MADE) {
+        table.set(slot, STATE, size >= 0 && size == table.get(slot, END) ? MADE : UNKNOWN);
+      }
+    }
+  }
+
+  /**
+   * The offset of an append, or {@link #NOT_MADE}.
+   *
+   * @throws FsException EIO if an earlier process has ended while it made this append, and the
+   *     outcome is not known
+   */
+  public synchronized long find(long id, InodeId inode) {
+    Integer slot = slotOf(id, inode);
+    if (slot != null && table.get(slot, STATE) == UNKNOWN) {
+      throw unknown(inode);
+    }
+    return slot != null && table.get(slot, STATE) == MADE ? table.get(slot, OFFSET) : NOT_MADE;
+  }
+
+  /** Whether these records would have an append that began so many nanoseconds ago. */
+  public boolean reachBack(long nanos) {
+    return System.nanoTime() - table.get(Header.CREATED) >= nanos;
+  }
+
+  public static FsException unknown(InodeId inode) {
+    return new FsException(
+        Errno.EIO,
+        "a process ended during an append to file "
+            + inode
+            + ", and it is not known whether the bytes were appended");
+  }
+
+  @GuardedBy("this")
+  private @Nullable Integer slotOf(long id, InodeId inode) {
+    Integer slot = lanes.get(AppendIds.laneOf(id));
+    return slot != null && table.get(slot, ID) == id && table.get(slot, INODE) == inode.value()
+        ? slot
+        : null;
+  }
+
+  /**
+   * An append begins. {@link #made} or {@link #failed} follows.
+   *
+   * @param direct whether the kernel may append to the region, too
+   */
+  public synchronized void begin(long id, InodeId inode, long size, long end, boolean direct) {
+    while (paused) {
+      try {
+        wait();
+      } catch (InterruptedException e) {
+        throw new FsException(Errno.EINTR, "interrupted during a restart", e);
+      }
+    }
+    inProgress.add(id);
+    if (!AppendIds.hasLane(id) || slotOf(id, inode) != null) {
+      return;
+    }
+    remove(AppendIds.laneOf(id));
+    if (lanes.size() >= MOST_LANES) {
+      remove(lanes.keySet().iterator().next());
+    }
+    lanes.put(
+        AppendIds.laneOf(id),
+        table.add(Kind.APPEND, id, inode.value(), BEGUN, size, direct ? ANY_END : end));
+  }
+
+  @GuardedBy("this")
+  private void remove(long lane) {
+    Integer slot = lanes.remove(lane);
+    if (slot != null) {
+      table.remove(slot);
+    }
+  }
+
+  /**
+   * Lets no append begin until {@link #goOn}, and waits for those in progress.
+   *
+   * @return false if some have not ended in time
+   */
+  public synchronized boolean pause(Duration patience) throws InterruptedException {
+    paused = true;
+    long end = System.nanoTime() + patience.toNanos();
+    while (!inProgress.isEmpty() && end - System.nanoTime() > 0) {
+      TimeUnit.NANOSECONDS.timedWait(this, end - System.nanoTime());
+    }
+    return inProgress.isEmpty();
+  }
+
+  public synchronized void goOn() {
+    paused = false;
+    notifyAll();
+  }
+
+  @GuardedBy("this")
+  private void ended(long id) {
+    inProgress.remove(id);
+    if (paused) {
+      notifyAll();
+    }
+  }
+
+  public synchronized void made(long id, InodeId inode, long offset) {
+    ended(id);
+    Integer slot = slotOf(id, inode);
+    if (slot != null) {
+      table.set(slot, STATE, MADE);
+      table.set(slot, OFFSET, offset);
+    }
+  }
+
+  /**
+   * @param size of the region now
+   */
+  public synchronized void failed(long id, InodeId inode, long size) {
+    ended(id);
+    Integer slot = slotOf(id, inode);
+    if (slot == null || table.get(slot, STATE) != BEGUN) {
+      return;
+    }
+    if (size == table.get(slot, OFFSET)) {
+      remove(AppendIds.laneOf(id));
+    } else {
+      table.set(slot, STATE, DOUBTFUL);
+    }
+  }
+}

@@ -1,0 +1,122 @@
+package io.regionfs.restart;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.LockRanges;
+import io.regionfs.restart.RecordTable.Kind;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * The locks of this host's programs. A range is recorded after the metadata service has granted it,
+ * and its record is removed before the service hears of its release. So a recorded range that the
+ * service does not have was lost, and any other range there belongs to a request that the kernel
+ * sends again. Safe for use by many threads.
+ */
+public final class LockRecords {
+  private static final int FLOCK = 1;
+  private static final int EXCLUSIVE = 2;
+
+  private final RecordTable table;
+  private final List<Integer> inherited;
+
+  @GuardedBy("this")
+  private final Map<Owner, Held> held = new HashMap<>();
+
+  /** An owner of locks in one file, as in {@code fs.LockRequest}. */
+  public record Owner(InodeId inode, long number, boolean flock) {}
+
+  /**
+   * @param handle of an open file through which the owner has taken a lock
+   */
+  public record Lock(long handle, Owner owner, LockRanges.Range range, int pid) {}
+
+  private static final class Held {
+    final LockRanges ranges = new LockRanges();
+    final Set<Long> handles = new HashSet<>(2);
+    Map<Lock, Integer> slots = Map.of();
+    int pid;
+  }
+
+  LockRecords(RecordTable table) {
+    this.table = table;
+    this.inherited = table.all(Kind.LOCK);
+  }
+
+  /**
+   * The locks that an earlier process has left. Each that is still held must be {@link #taken}
+   * again.
+   */
+  public synchronized List<Lock> inherited() {
+    return inherited.stream().map(this::read).toList();
+  }
+
+  private Lock read(int slot) {
+    long flags = table.get(slot, 3);
+    return new Lock(
+        table.get(slot, 0),
+        new Owner(new InodeId(table.get(slot, 1)), table.get(slot, 2), (flags & FLOCK) != 0),
+        new LockRanges.Range(table.get(slot, 4), table.get(slot, 5), (flags & EXCLUSIVE) != 0),
+        (int) table.get(slot, 6));
+  }
+
+  private int write(Lock lock) {
+    long flags = (lock.owner.flock ? FLOCK : 0) | (lock.range.exclusive() ? EXCLUSIVE : 0);
+    return table.add(
+        Kind.LOCK,
+        lock.handle,
+        lock.owner.inode.value(),
+        lock.owner.number,
+        flags,
+        lock.range.first(),
+        lock.range.last(),
+        lock.pid);
+  }
+
+  /** The inherited locks have been taken again. */
+  public synchronized void dropInherited() {
+    inherited.forEach(table::remove);
+    inherited.clear();
+  }
+
+  public synchronized void taken(Lock lock) {
+    Held own = held.computeIfAbsent(lock.owner, owner -> new Held());
+    own.ranges.set(lock.range.first(), lock.range.last(), lock.range.exclusive());
+    own.handles.add(lock.handle);
+    own.pid = lock.pid;
+    rewrite(lock.owner, own);
+  }
+
+  public synchronized void releasing(Owner owner, long first, long last) {
+    Held own = held.get(owner);
+    if (own != null) {
+      own.ranges.clear(first, last);
+      rewrite(owner, own);
+      if (own.ranges.isEmpty()) {
+        held.remove(owner);
+      }
+    }
+  }
+
+  /** New records come before old ones go, so no byte that stays locked is ever without one. */
+  private void rewrite(Owner owner, Held own) {
+    Map<Lock, Integer> slots = new HashMap<>();
+    for (long handle : own.handles) {
+      for (LockRanges.Range range : own.ranges.all()) {
+        Lock lock = new Lock(handle, owner, range, own.pid);
+        Integer slot = own.slots.get(lock);
+        slots.put(lock, slot != null ? slot : write(lock));
+      }
+    }
+    own.slots.forEach(
+        (lock, slot) -> {
+          if (!slots.containsKey(lock)) {
+            table.remove(slot);
+          }
+        });
+    own.slots = slots;
+  }
+}

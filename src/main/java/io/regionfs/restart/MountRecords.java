@@ -1,0 +1,203 @@
+package io.regionfs.restart;
+
+import io.regionfs.restart.RecordTable.Header;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/**
+ * What the processes of one mount leave to each other. Every mount keeps these records. They are in
+ * a file beside the lent memory only while another process may have to take over: always with
+ * {@code -o restart}, and otherwise during {@code regionfs restart}. Safe for use by many threads.
+ */
+public final class MountRecords implements AutoCloseable {
+  /** The version of the format that this release writes, also of {@link TwinFile}. */
+  public static final long VERSION = RecordTable.VERSION;
+
+  private static final String FILE = "mount";
+  private static final int RESENDS = 1;
+  private static final int DROPS_NAMES = 2;
+  private static final int SPINS = 4;
+
+  private final RecordTable table;
+  private final boolean inherited;
+  private final HandleRecords handles;
+  private final LockRecords locks;
+  private final RequestRecords requests;
+  private final AppendRecords appends;
+
+  /**
+   * The connection to the kernel. There is no second INIT, so later processes find its outcome
+   * here.
+   *
+   * @param device of the mount, major:minor
+   * @param flags that the answer to INIT had
+   * @param resends whether the kernel can send unanswered requests again
+   * @param dropsNames whether the kernel drops cached names reliably
+   * @param spins whether the device is polled, and so does not block
+   */
+  public record Connection(
+      String device, long flags, boolean resends, boolean dropsNames, boolean spins) {}
+
+  /** How often another process has taken over: by {@code regionfs restart}, and after a crash. */
+  public record Restarts(long planned, long crashes) {}
+
+  private MountRecords(RecordTable table, boolean inherited) {
+    this.table = table;
+    this.inherited = inherited;
+    this.handles = new HandleRecords(table);
+    this.locks = new LockRecords(table);
+    this.requests = new RequestRecords(table);
+    this.appends = new AppendRecords(table);
+  }
+
+  /** For a new mount. */
+  public static MountRecords inMemory() {
+    MountRecords records = new MountRecords(RecordTable.inMemory(), false);
+    records.table.set(Header.PROCESS, ProcessHandle.current().pid());
+    return records;
+  }
+
+  /**
+   * Takes over the records of a process that has ended, and counts the restart.
+   *
+   * @param directory of the node's lent memory
+   */
+  public static MountRecords inherit(Path directory) throws IOException {
+    RecordTable table = RecordTable.open(file(directory));
+    if (table.get(Header.MISSING) != 0) {
+      table.close();
+      throw new IOException(
+          "some open files were not recorded, because " + directory + " was full");
+    }
+    table.set(Header.PROCESS, ProcessHandle.current().pid());
+    table.add(Header.EARLY_ENDS, 1);
+    return new MountRecords(table, true);
+  }
+
+  /**
+   * The process that has used the records last. It may not have ended yet.
+   *
+   * @param handedOver whether it has handed the mount over
+   */
+  public record Writer(long pid, boolean handedOver) {}
+
+  /** Reads the file without changing it. */
+  public static Writer writerIn(Path directory) throws IOException {
+    try (RecordTable table = RecordTable.open(file(directory))) {
+      return new Writer(table.get(Header.PROCESS), table.get(Header.HANDED_OVER) != 0);
+    }
+  }
+
+  /**
+   * @throws IOException if this release cannot read records of this version
+   */
+  public static void requireKnown(long version) throws IOException {
+    RecordTable.requireKnown(version);
+  }
+
+  public static Path file(Path directory) {
+    return directory.resolve(FILE);
+  }
+
+  /** From now on the records outlive this process. */
+  public void keepIn(Path directory) throws IOException {
+    table.keepIn(file(directory));
+  }
+
+  /** Removes the files of this package. Then no other process can take over. */
+  public static void discard(Path directory) throws IOException {
+    Files.deleteIfExists(file(directory));
+    TwinFile.discard(directory);
+  }
+
+  /** Whether an earlier process has made the mount. */
+  public boolean isInherited() {
+    return inherited;
+  }
+
+  /** Whether there was room for all records. */
+  public boolean isComplete() {
+    return table.get(Header.MISSING) == 0;
+  }
+
+  public HandleRecords handles() {
+    return handles;
+  }
+
+  public LockRecords locks() {
+    return locks;
+  }
+
+  public RequestRecords requests() {
+    return requests;
+  }
+
+  public AppendRecords appends() {
+    return appends;
+  }
+
+  public void connected(Connection connection) {
+    String[] device = connection.device.split(":", 2);
+    if (device.length == 2) {
+      table.set(Header.DEVICE_MAJOR, Long.parseLong(device[0]));
+      table.set(Header.DEVICE_MINOR, Long.parseLong(device[1]));
+    }
+    table.set(Header.INIT_FLAGS, connection.flags);
+    table.set(
+        Header.ABILITIES,
+        (connection.resends ? RESENDS : 0)
+            | (connection.dropsNames ? DROPS_NAMES : 0)
+            | (connection.spins ? SPINS : 0));
+  }
+
+  public Connection connection() {
+    long abilities = table.get(Header.ABILITIES);
+    return new Connection(
+        table.get(Header.DEVICE_MAJOR) + ":" + table.get(Header.DEVICE_MINOR),
+        table.get(Header.INIT_FLAGS),
+        (abilities & RESENDS) != 0,
+        (abilities & DROPS_NAMES) != 0,
+        (abilities & SPINS) != 0);
+  }
+
+  /** For how long after the end of the writer the kernel may still use names and attributes. */
+  public Duration cacheTime() {
+    return Duration.ofNanos(table.get(Header.CACHE_NANOS));
+  }
+
+  public void cacheTime(Duration time) {
+    table.set(Header.CACHE_NANOS, time.toNanos());
+  }
+
+  /** This process ends next, on purpose. */
+  public void handedOver(boolean now) {
+    table.set(Header.HANDED_OVER, now ? 1 : 0);
+  }
+
+  /** This process is about to serve the mount. */
+  public void tookOver(boolean asPlanned) {
+    table.add(asPlanned ? Header.HANDOVERS : Header.CRASHES, 1);
+    handedOver(false);
+  }
+
+  public Restarts restarts() {
+    return new Restarts(table.get(Header.HANDOVERS), table.get(Header.CRASHES));
+  }
+
+  /** How many successors in a row have ended before {@link #settled}. */
+  public long earlyEnds() {
+    return Math.max(0, table.get(Header.EARLY_ENDS) - 1);
+  }
+
+  /** This process has served the mount for a while. */
+  public void settled() {
+    table.set(Header.EARLY_ENDS, 0);
+  }
+
+  @Override
+  public void close() {
+    table.close();
+  }
+}

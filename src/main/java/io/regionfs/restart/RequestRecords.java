@@ -1,0 +1,243 @@
+package io.regionfs.restart;
+
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.RequestProgress;
+import io.regionfs.model.RequestProgress.Change;
+import io.regionfs.restart.RecordTable.Kind;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How far the requests have come that must not be carried out twice. A request gets its record just
+ * before its change can take effect, and loses it after the reply. Safe for use by many threads.
+ */
+public final class RequestRecords {
+  /** The fields of a record. The last three depend on the state. */
+  private static final int REQUEST = 0;
+
+  private static final int STATE = 1;
+  private static final int NEW_INODE = 2;
+  private static final int SERIES = 3;
+  private static final int NUMBER = 4;
+  private static final int SINCE = 5;
+
+  private static final long NOT_DONE = 0;
+
+  /** Sent to the service by the client {@link #SERIES}, under {@link #NUMBER}. */
+  private static final long SENT = 1;
+
+  /** May be in the journal {@link #SERIES}, under {@link #NUMBER}. */
+  private static final long JOURNALED = 2;
+
+  private static final long DONE = 3;
+  private static final long UNKNOWN = 4;
+
+  /** An append with the id {@link #SERIES}, under the layout version {@link #NUMBER}. */
+  private static final long APPENDING = 5;
+
+  private final RecordTable table;
+  private final AppendIds appendIds = new AppendIds();
+
+  /** The slots that earlier processes have left, by the kernel's number of the request. */
+  private final Map<Long, Integer> inherited = new ConcurrentHashMap<>();
+
+  /** What became of a command. */
+  public record Outcome(boolean known, boolean done, long newInode) {
+    public static final Outcome NOT_DONE = new Outcome(true, false, 0);
+    public static final Outcome UNKNOWN = new Outcome(false, false, 0);
+
+    /**
+     * @param newInode 0: the command has made none
+     */
+    public static Outcome done(long newInode) {
+      return new Outcome(true, true, newInode);
+    }
+  }
+
+  /** Finds out what became of a command with this number. */
+  public interface Witness {
+    Outcome outcomeOf(long series, long number) throws IOException;
+  }
+
+  RequestRecords(RecordTable table) {
+    this.table = table;
+    for (int slot : table.all(Kind.REQUEST)) {
+      inherited.put(table.get(slot, REQUEST), slot);
+      if (table.get(slot, STATE) == APPENDING) {
+        appendIds.reserve(table.get(slot, SERIES));
+      }
+    }
+  }
+
+  /** The ids of appends name this node from now on. */
+  public void joinedAs(NodeId node) {
+    appendIds.node(node);
+  }
+
+  /** Decides the inherited commands that may be in the journal. Called before that is deleted. */
+  public void resolveJournaled(Witness journal) throws IOException {
+    resolve(JOURNALED, journal);
+  }
+
+  /** Decides the inherited commands that the metadata service may have got. */
+  public void resolveSent(Witness service) throws IOException {
+    resolve(SENT, service);
+  }
+
+  private void resolve(long state, Witness witness) throws IOException {
+    for (int slot : inherited.values()) {
+      if (table.get(slot, STATE) == state) {
+        Outcome outcome = witness.outcomeOf(table.get(slot, SERIES), table.get(slot, NUMBER));
+        if (outcome.newInode != 0) {
+          table.set(slot, NEW_INODE, outcome.newInode);
+        }
+        table.set(slot, STATE, !outcome.known ? UNKNOWN : outcome.done ? DONE : NOT_DONE);
+      }
+    }
+  }
+
+  /**
+   * The inodes that inherited requests have made, or may have. The requests may still open them.
+   */
+  public List<InodeId> newInodes() {
+    return inherited.values().stream()
+        .map(slot -> table.get(slot, NEW_INODE))
+        .filter(inode -> inode != 0)
+        .map(InodeId::new)
+        .toList();
+  }
+
+  /**
+   * Forgets the inherited requests that the kernel has not sent again: it had got their replies.
+   */
+  public void dropInherited() {
+    for (long request : List.copyOf(inherited.keySet())) {
+      Integer slot = inherited.remove(request);
+      if (slot != null) {
+        table.remove(slot);
+      }
+    }
+  }
+
+  /**
+   * The calling thread begins to serve a request. It closes the result after the reply.
+   *
+   * @param request the kernel's number, without the mark of a resent one
+   */
+  public Progress begin(long request, Change change) {
+    Progress progress =
+        new Progress(request, change, inherited.isEmpty() ? null : inherited.remove(request));
+    RequestProgress.CURRENT.set(progress);
+    return progress;
+  }
+
+  /** The record of one request. Only the thread that serves the request uses it. */
+  public final class Progress implements RequestProgress, AutoCloseable {
+    private final long request;
+    private final Change change;
+    private @Nullable Integer slot;
+    private long state;
+    private long appendId;
+
+    private Progress(long request, Change change, @Nullable Integer slot) {
+      this.request = request;
+      this.change = change;
+      this.slot = slot;
+      this.state = slot == null ? NOT_DONE : table.get(slot, STATE);
+    }
+
+    /** What earlier processes have done for this request, unless it is an append. */
+    public Outcome earlierOutcome() {
+      if (slot == null || state == NOT_DONE || state == APPENDING) {
+        return Outcome.NOT_DONE;
+      }
+      return state == DONE ? Outcome.done(table.get(slot, NEW_INODE)) : Outcome.UNKNOWN;
+    }
+
+    @Override
+    public Change change() {
+      return change;
+    }
+
+    @Override
+    public void sending(long client, long sequence) {
+      begin(SENT, 0, client, sequence, 0);
+    }
+
+    @Override
+    public void journaling(long journal, long number, long newInode) {
+      begin(JOURNALED, newInode, journal, number, 0);
+    }
+
+    private void begin(long next, long newInode, long series, long number, long since) {
+      if (state == DONE) {
+        return;
+      }
+      if (slot != null) {
+        table.remove(slot);
+      }
+      state = next;
+      slot = table.add(Kind.REQUEST, request, next, newInode, series, number, since);
+    }
+
+    @Override
+    public void done(long newInode) {
+      if (slot != null && state != DONE) {
+        table.set(slot, NEW_INODE, change == Change.CREATE ? newInode : 0);
+        enter(DONE);
+      }
+    }
+
+    @Override
+    public void refused() {
+      enter(NOT_DONE);
+    }
+
+    @Override
+    public void untraceable() {
+      enter(UNKNOWN);
+    }
+
+    private void enter(long next) {
+      if (slot != null && state != DONE) {
+        state = next;
+        table.set(slot, STATE, next);
+      }
+    }
+
+    @Override
+    public @Nullable Append earlierAppend() {
+      return slot == null || state != APPENDING || appendId != 0
+          ? null
+          : new Append(table.get(slot, SERIES), table.get(slot, NUMBER), table.get(slot, SINCE));
+    }
+
+    @Override
+    public long appending(long layoutVersion) {
+      Append earlier = earlierAppend();
+      if (earlier != null) {
+        return earlier.id();
+      }
+      if (appendId == 0) {
+        appendId = appendIds.take();
+        begin(APPENDING, 0, appendId, layoutVersion, System.nanoTime());
+      }
+      return appendId;
+    }
+
+    @Override
+    public void close() {
+      CURRENT.set(null);
+      if (slot != null) {
+        table.remove(slot);
+      }
+      if (appendId != 0) {
+        appendIds.giveBack(appendId);
+      }
+    }
+  }
+}

@@ -1,0 +1,151 @@
+package io.regionfs.restart;
+
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * The twins of mapped pages (decision 16), in a file beside the lent memory. With them, the next
+ * process writes back only the bytes that programs have changed. Not for several threads.
+ *
+ * <pre>
+ * chunk:  | a label for each page, in {@link #LABELS_BYTES} | {@link #CHUNK_PAGES} pages |
+ * label:  | inode, or 0 | page number | from which byte on the kernel may have zeroed the page | unused |
+ * </pre>
+ */
+public final class TwinFile implements AutoCloseable {
+  public static final int PAGE_BYTES = 4096;
+  public static final int CHUNK_PAGES = 512;
+
+  /** A multiple of every page size. */
+  public static final long LABELS_BYTES = 64 << 10;
+
+  private static final int LABEL_BYTES = 32;
+  private static final long PAGES_BYTES = (long) CHUNK_PAGES * PAGE_BYTES;
+  private static final long CHUNK_BYTES = LABELS_BYTES + PAGES_BYTES;
+  private static final String CURRENT = "twins";
+
+  /** The file of an earlier process, until all its twins are in the current one. */
+  private static final String INHERITED = "twins.old";
+
+  private final int file;
+
+  /** Takes a twin. The bytes are valid during the call. */
+  public interface Reader {
+    void twin(InodeId inode, long page, long bytes, int zeroedFrom);
+  }
+
+  private TwinFile(int file) {
+    this.file = file;
+  }
+
+  /** Begins an empty file. The caller closes it. */
+  public static TwinFile create(Path directory) throws IOException {
+    Files.deleteIfExists(directory.resolve(CURRENT));
+    return new TwinFile(SharedFiles.open(directory.resolve(CURRENT), LibC.O_CREAT | LibC.O_EXCL));
+  }
+
+  /**
+   * Puts the twins of an earlier process aside for {@link #readInherited}, unless that has done so
+   * itself.
+   */
+  public static void setAside(Path directory) throws IOException {
+    if (Files.exists(directory.resolve(CURRENT)) && !Files.exists(directory.resolve(INHERITED))) {
+      Files.move(directory.resolve(CURRENT), directory.resolve(INHERITED));
+    }
+  }
+
+  public static void readInherited(Path directory, Reader reader) throws IOException {
+    if (!Files.exists(directory.resolve(INHERITED))) {
+      return;
+    }
+    ByteBuffer chunk = ByteBuffer.allocateDirect((int) CHUNK_BYTES).order(ByteOrder.nativeOrder());
+    try (FileChannel channel = FileChannel.open(directory.resolve(INHERITED))) {
+      while (channel.read(chunk) > 0) {
+        if (!chunk.hasRemaining()) {
+          read(chunk, reader);
+          chunk.clear();
+        }
+      }
+    } finally {
+      Memory.free(chunk);
+    }
+  }
+
+  private static void read(ByteBuffer chunk, Reader reader) {
+    for (int i = 0; i < CHUNK_PAGES; i++) {
+      int label = i * LABEL_BYTES;
+      if (chunk.getLong(label) != 0) {
+        long bytes = Memory.addressOf(chunk) + LABELS_BYTES + (long) i * PAGE_BYTES;
+        reader.twin(
+            new InodeId(chunk.getLong(label)),
+            chunk.getLong(label + 8),
+            bytes,
+            (int) chunk.getLong(label + 16));
+      }
+    }
+  }
+
+  /**
+   * Called before the first request is served: afterwards the inherited twins would be outdated.
+   */
+  public static void dropInherited(Path directory) throws IOException {
+    Files.deleteIfExists(directory.resolve(INHERITED));
+  }
+
+  static void discard(Path directory) throws IOException {
+    Files.deleteIfExists(directory.resolve(CURRENT));
+    dropInherited(directory);
+  }
+
+  /**
+   * @param labels the address of a chunk's labels
+   * @param index of the page in its chunk
+   * @param inode 0: the page is no twin
+   */
+  public static void label(long labels, int index, long inode, long page, int zeroedFrom) {
+    long label = labels + (long) index * LABEL_BYTES;
+    Memory.putLong(label + 8, page);
+    Memory.putLong(label + 16, zeroedFrom);
+    Memory.putLongVolatile(label, inode);
+  }
+
+  /** Replaces the memory of an unused chunk by a part of the file. False if that has no room. */
+  public boolean map(int chunk, long labels, long pages) {
+    long offset = chunk * CHUNK_BYTES;
+    return SharedFiles.map(file, offset + LABELS_BYTES, PAGES_BYTES, pages) != SharedFiles.FAILED
+        && SharedFiles.map(file, offset, LABELS_BYTES, labels) != SharedFiles.FAILED;
+  }
+
+  /** Undoes {@link #map}, and frees the memory. */
+  public void unmap(int chunk, long labels, long pages) {
+    SharedFiles.anonymous(labels, LABELS_BYTES);
+    SharedFiles.anonymous(pages, PAGES_BYTES);
+    LibC.INSTANCE.fallocate(
+        file,
+        LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE,
+        chunk * CHUNK_BYTES,
+        CHUNK_BYTES);
+  }
+
+  /** Copies a chunk into the file. */
+  public void save(int chunk, long labels, long pages) throws IOException {
+    long offset = chunk * CHUNK_BYTES;
+    if (LibC.INSTANCE.pwrite(file, pages, PAGES_BYTES, offset + LABELS_BYTES) != PAGES_BYTES
+        || LibC.INSTANCE.pwrite(file, labels, LABELS_BYTES, offset) != LABELS_BYTES) {
+      throw new IOException(
+          "the memory directory has no room for the pages that programs have mapped: free some memory there");
+    }
+  }
+
+  @Override
+  public void close() {
+    LibC.INSTANCE.close(file);
+  }
+}

@@ -1,0 +1,72 @@
+package io.regionfs.store;
+
+import io.regionfs.model.InodeId;
+import io.regionfs.restart.AppendRecords;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes each append to a region once, with {@link AppendRecords}. The callers have the turn to
+ * append.
+ */
+public final class AppendLog {
+  /** Records nothing. */
+  public static final AppendLog NONE = new AppendLog(null);
+
+  private final @Nullable AppendRecords records;
+
+  AppendLog(@Nullable AppendRecords records) {
+    this.records = records;
+  }
+
+  /**
+   * Appends so many bytes, unless that was done before. Returns the offset.
+   *
+   * @param id 0: the append has none
+   */
+  public long once(LentRegion region, long id, long length, LongSupplier append) {
+    long made =
+        records == null || id == 0
+            ? AppendRecords.NOT_MADE
+            : records.find(id, region.slot().inode());
+    return made != AppendRecords.NOT_MADE
+        ? made
+        : record(region, id, region.slot().size() + length, append);
+  }
+
+  /**
+   * Moves the size to the end of an append whose bytes are in place. Returns what the commit does.
+   */
+  public long record(LentRegion region, long id, long end, LongSupplier commit) {
+    if (records == null || id == 0) {
+      return commit.getAsLong();
+    }
+    RegionSlot slot = region.slot();
+    InodeId inode = slot.inode();
+    records.begin(id, inode, slot.size(), end, slot.isDirect());
+    try {
+      long offset = commit.getAsLong();
+      records.made(id, inode, offset);
+      return offset;
+    } catch (RuntimeException e) {
+      records.failed(id, inode, slot.size());
+      throw e;
+    }
+  }
+
+  /** As {@link io.regionfs.data.Region#findAppend}. */
+  public long find(LentRegion region, long id, long ageNanos) {
+    InodeId inode = region.slot().inode();
+    Long replicated = region.changes().appends().find(id);
+    long offset =
+        replicated != null
+            ? replicated
+            : records == null ? AppendRecords.NOT_MADE : records.find(id, inode);
+    if (offset == AppendRecords.NOT_MADE
+        && ageNanos > 0
+        && (records == null || !records.reachBack(ageNanos))) {
+      throw AppendRecords.unknown(inode);
+    }
+    return offset;
+  }
+}

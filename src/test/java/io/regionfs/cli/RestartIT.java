@@ -1,0 +1,131 @@
+package io.regionfs.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.RestartMessages;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.posix.LibC;
+import io.regionfs.restart.MountRecords;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A mount outlives its node. */
+class RestartIT {
+  private static final int SIGTERM = 15;
+
+  private final MountFixture mounts = new MountFixture();
+  private final Path mnt = mounts.newMountPoint("mnt");
+
+  RestartIT() throws IOException {}
+
+  @BeforeEach
+  void theKernelResends() {
+    String[] release = System.getProperty("os.version").split("\\D+", -1);
+    assumeThat(1000 * Integer.parseInt(release[0]) + Integer.parseInt(release[1]))
+        .as("Linux 6.9")
+        .isGreaterThanOrEqualTo(6_009);
+  }
+
+  @AfterEach
+  void nothingIsLeft() throws Exception {
+    mounts.close();
+  }
+
+  @Test
+  void programsOfTwoHostsSeeNoError() throws Exception {
+    assumeThat(LibC.INSTANCE.getuid()).as("root").isZero();
+    mounts
+        .shell
+        .run(
+            Shell.TOP.resolve("scripts/chaos.d/restarts.py"),
+            "--kills=1",
+            "--restarts=1",
+            "--seed=1")
+        .succeeded();
+  }
+
+  @Test
+  void aMountWithoutTheOptionIsRestartedOnlyOnRequest() throws Exception {
+    mounts.mount(mnt).succeeded();
+    RunningMounts.Entry first = mounts.node(mnt);
+    try (RandomAccessFile file = new RandomAccessFile(mnt.resolve("f").toFile(), "rw")) {
+      Files.delete(mnt.resolve("f"));
+      file.write(1);
+      assertThatThrownBy(
+              () ->
+                  first
+                      .control()
+                      .ask(
+                          ControlCommand.RESTART,
+                          new RestartMessages.Restart(List.of("false"), List.of("mount"), null)))
+          .hasMessageContaining("goes on");
+      List<String> options = first.control().ask(ControlCommand.RUNNING).commandLine();
+      assertThatThrownBy(() -> Remount.of(options, List.of("ro")))
+          .hasMessageContaining("cannot change");
+
+      mounts
+          .shell
+          .regionfs(
+              "mount.regionfs",
+              "regionfs",
+              mnt,
+              "-o",
+              "rw,nosuid,nodev,relatime,remount,user_id=0,default_permissions,memory=300M")
+          .succeeded();
+
+      file.write(2);
+      assertThat(file.length()).isEqualTo(2);
+    }
+    assertThat(first.isRunning()).isFalse();
+    assertThat(mounts.node(mnt).lentBytes()).isEqualTo(300L << 20);
+    MountFixture.kill(mounts.node(mnt));
+    assertThatThrownBy(() -> Files.createFile(mnt.resolve("g"))).isInstanceOf(IOException.class);
+    mounts.discard(mnt).succeeded();
+  }
+
+  @Test
+  void aMountInTheForegroundEndsOnlyWithItsLastNode() throws Exception {
+    Process command =
+        mounts.shell.start(
+            Stream.concat(
+                    Stream.of(Shell.REGIONFS),
+                    Stream.of(mounts.mountCommand(mnt, "-f", "-o", "restart")))
+                .toArray());
+    Shell.await("mounted", () -> mounts.running.at(mnt).isPresent());
+    RunningMounts.Entry first = mounts.node(mnt);
+
+    MountFixture.kill(first);
+    Files.delete(Files.createFile(mnt.resolve("f")));
+    Shell.await("another node", () -> mounts.node(mnt).pid() != first.pid());
+    RunningMounts.Entry second = mounts.node(mnt);
+    LibC.INSTANCE.kill((int) command.pid(), SIGTERM);
+
+    Shell.await("the command has ended", () -> !command.isAlive());
+    assertThat(command.exitValue()).isZero();
+    mounts.assertGone(second);
+  }
+
+  @Test
+  void aMountEndsWithTheReasonIfNoNodeCanTakeOver() throws Exception {
+    mounts.mount(mnt, "-o", "restart").succeeded();
+    RunningMounts.Entry node = mounts.node(mnt);
+    Files.delete(MountRecords.file(node.memoryDirectory()));
+
+    MountFixture.kill(node);
+
+    assertThatThrownBy(() -> Files.createFile(mnt.resolve("f"))).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> StatusCommand.at(mounts.running, mnt))
+        .hasMessageContaining("has ended, because");
+    mounts.discard(mnt).succeeded();
+  }
+}

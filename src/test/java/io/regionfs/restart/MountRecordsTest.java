@@ -1,0 +1,106 @@
+package io.regionfs.restart;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.model.InodeId;
+import io.regionfs.model.LockRanges;
+import io.regionfs.model.RequestProgress;
+import io.regionfs.model.RequestProgress.Change;
+import io.regionfs.restart.RequestRecords.Outcome;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a process finds of one that was killed. */
+class MountRecordsTest {
+  private static final InodeId FILE = new InodeId(7);
+
+  @TempDir Path directory = Path.of("");
+
+  private MountRecords records = MountRecords.inMemory();
+
+  private void crash() throws IOException {
+    records.keepIn(directory);
+    records.close();
+    records = MountRecords.inherit(directory);
+  }
+
+  @AfterEach
+  void close() {
+    RequestProgress.CURRENT.remove();
+    records.close();
+  }
+
+  @Test
+  void moreHandlesThanOneChunkHoldsAreFound() throws IOException {
+    records.keepIn(directory);
+    for (long i = 1; i <= 40_000; i++) {
+      records.handles().opened(new HandleRecords.File(i << 32 | i, FILE, 2 * i, 2, 0, true, 9));
+    }
+    records.handles().closedFile(40_000L << 32 | 40_000);
+    crash();
+    assertThat(records.handles().files())
+        .hasSize(39_999)
+        .contains(new HandleRecords.File(1L << 32 | 1, FILE, 2, 2, 0, true, 9));
+    assertThat(records.handles().lastHandleCount()).isEqualTo(40_000);
+  }
+
+  @Test
+  void aLockThatIsBeingReleasedIsNotInherited() throws IOException {
+    LockRecords.Owner owner = new LockRecords.Owner(FILE, 3, false);
+    records.locks().taken(new LockRecords.Lock(1, owner, new LockRanges.Range(0, 9, true), 5));
+    records.locks().releasing(owner, 4, 20);
+    crash();
+    assertThat(records.locks().inherited())
+        .containsExactly(new LockRecords.Lock(1, owner, new LockRanges.Range(0, 3, true), 5));
+  }
+
+  @Test
+  void theOutcomeOfACommandSurvivesASecondCrash() throws IOException {
+    records.requests().begin(2, Change.CREATE).sending(11, 1);
+    records.requests().begin(4, Change.REMOVE).sending(11, 2);
+    records.requests().begin(6, Change.RENAME).sending(11, 3);
+    crash();
+    records
+        .requests()
+        .resolveSent(
+            (client, number) ->
+                number == 1 ? Outcome.done(8) : number == 2 ? Outcome.NOT_DONE : Outcome.UNKNOWN);
+    crash();
+    assertThat(records.requests().begin(2, Change.CREATE).earlierOutcome())
+        .isEqualTo(Outcome.done(8));
+    assertThat(records.requests().begin(4, Change.REMOVE).earlierOutcome())
+        .isEqualTo(Outcome.NOT_DONE);
+    assertThat(records.requests().begin(6, Change.RENAME).earlierOutcome())
+        .isEqualTo(Outcome.UNKNOWN);
+  }
+
+  @Test
+  void anAppendKeepsItsIdAndItsLane() throws IOException {
+    long id = records.requests().begin(2, Change.APPEND).appending(1);
+    crash();
+    long other = records.requests().begin(4, Change.APPEND).appending(1);
+    assertThat(AppendIds.laneOf(other)).isNotEqualTo(AppendIds.laneOf(id));
+    assertThat(records.requests().begin(2, Change.APPEND).appending(1)).isEqualTo(id);
+  }
+
+  @Test
+  void theSizeDecidesAnAppendUnlessTheKernelAppendsToo() throws IOException {
+    AppendIds ids = new AppendIds();
+    long made = ids.take();
+    long notMade = ids.take();
+    long direct = ids.take();
+    records.appends().begin(made, FILE, 10, 20, false);
+    records.appends().begin(notMade, FILE, 20, 30, false);
+    records.appends().begin(direct, FILE, 10, 20, true);
+    crash();
+    records.appends().recover(file -> 20);
+    assertThat(records.appends().find(made, FILE)).isEqualTo(10);
+    assertThat(records.appends().find(notMade, FILE)).isEqualTo(AppendRecords.NOT_MADE);
+    assertThatThrownBy(() -> records.appends().find(direct, FILE))
+        .hasMessageContaining("not known");
+  }
+}
