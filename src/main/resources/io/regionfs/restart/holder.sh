@@ -42,12 +42,12 @@ give_up() {
   end_connection "$1${reason:+: $reason}"
 }
 
+# The signal comes again for each thread of the node that ends, and would make 'read' fail.
 node_has_ended() {
-  trap : USR1
+  trap '' USR1
   [ -z "$note" ] || is_current || exit 0
   [ -e "$records" ] || end_connection "its process has ended unexpectedly"
   stopped='' node=$successor
-  trap : HUP INT QUIT
   trap 'stopped=yes' TERM
   read_clock
   deadline=$((now + patience))
@@ -58,7 +58,7 @@ node_has_ended() {
     if ! runs "$node" && is_current; then
       [ -e "$records" ] && [ "$attempts" -gt 0 ] || give_up "no process can take it over"
       attempts=$((attempts - 1))
-      "$@" <&3 3>&- 4>&- &
+      (trap - HUP INT QUIT TERM USR1 && exec "$@") <&3 3>&- 4>&- &
       node=$!
       write_note $$ "$node"
     fi
