@@ -31,7 +31,7 @@ public final class FilesAt {
   private static final int EINVAL = 22;
   private static final int ERANGE = 34;
   private static final int RENAME_NOREPLACE = 1;
-  private static final int AT_FDCWD = -100;
+  public static final int AT_FDCWD = -100;
   private static final int AT_SYMLINK_NOFOLLOW = 0x100;
   private static final int AT_REMOVEDIR = 0x200;
   private static final int STATX_BASIC_STATS = 0x7ff;

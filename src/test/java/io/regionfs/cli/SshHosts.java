@@ -22,7 +22,7 @@ final class SshHosts implements AutoCloseable {
   /** Prints what RegionFS has on a host: files, mounts and processes. */
   private static final String TRACES =
       """
-      ls -d /tmp/regionfs-up* /tmp/librocksdb* /dev/shm/*
+      ls -d /tmp/regionfs-up* /tmp/librocksdb* /dev/shm/* /run/regionfs-users/*
       grep -E '^regionfs | fuse.regionfs ' /proc/mounts
       ps -eo stat=,comm=,args= | awk '$1 !~ /Z/ && $2 ~ /^(java|ssh|srun|tar|tail)$/'""";
 

@@ -46,14 +46,19 @@ class UpIT {
 
       String down = ODD + "regionfs down \"$m\" ";
       assertThat(hosts.on("gpu04", down + "--dry-run").succeeded().out())
-          .contains("26 files (1.0 GiB) would be lost");
+          .contains("28 files (1.0 GiB) would be lost");
+      assertThat(hosts.on("login", down + "--hosts 10.79.0.101").err())
+          .contains("RegionFS is mounted there, but not by 'up' with this host name");
+      hosts
+          .on("gpu04", ODD + "mkdir origin; touch origin/f; regionfs cache add origin \"$m/cache\"")
+          .succeeded();
       Shell.Result refused =
           hosts.on("login", "mkdir -p bad/large/in-the-way\n" + down + "--stage-out bad");
       assertThat(refused.exit()).isOne();
       assertThat(refused.err()).contains("cannot write", "large", "stays up with its files");
 
       assertThat(hosts.on("login", down + "--stage-out out").succeeded().err())
-          .contains("on 4 hosts");
+          .contains("copied 28 files", "on 4 hosts", "cache is a cache, and is left out");
       assertThat(hosts.traces()).isEmpty();
       String list = "find . -mindepth 1 ! -name 1 -printf '%p %y %m %n %T@\\n' | sort";
       assertThat(hosts.on("login", "cd out; " + list).out())

@@ -85,7 +85,7 @@ public final class DownCommand implements Callable<Integer> {
   public Integer call() throws IOException {
     CommandSpec command = Objects.requireNonNull(spec);
     String mountPoint = hosts.mountPoint();
-    Optional<ClusterPlan> noted = WorkDirectory.knownPlan(mountPoint);
+    Optional<ClusterPlan> noted = hosts.knownPlan();
     List<String> named;
     Set<String> asked = new LinkedHashSet<>();
     try {
@@ -123,6 +123,7 @@ public final class DownCommand implements Callable<Integer> {
               report = end(plan.get(), survey, agents);
             } else {
               agents.check(survey.unreachable());
+              agents.check(otherMounts(survey));
               report = new Report(mountPoint, List.of(), false, null, NONE);
             }
             if (!dryRun) {
@@ -132,6 +133,18 @@ public final class DownCommand implements Callable<Integer> {
           print(report, command.commandLine().getOut());
           return 0;
         });
+  }
+
+  /** A host finds its cluster only by the user, the host's name and the state directory. */
+  private static Map<String, String> otherMounts(Survey survey) {
+    Map<String, String> hosts = new LinkedHashMap<>();
+    survey.found().forEach(
+        (host, found) -> {
+          if (found.mounted()) {
+            hosts.put(host, "RegionFS is mounted there, but not by 'up' with this host name, user and --state-dir: give those of 'up', or run 'regionfs umount' there");
+          }
+        });
+    return hosts;
   }
 
   private static void checkIsMeant(

@@ -87,6 +87,14 @@ final class HostOptions {
     return ssh ? Launcher.Job.NONE : job();
   }
 
+  /** The cluster that this host has started at the mount point, or else is a member of. */
+  Optional<ClusterPlan> knownPlan() throws IOException {
+    Optional<ClusterPlan> plan = WorkDirectory.knownPlan(WorkDirectory.DEFAULT_PARENT, mountPoint());
+    return plan.isPresent() || stateDirectory == null
+        ? plan
+        : WorkDirectory.knownPlan(stateDirectory, mountPoint());
+  }
+
   /** What the command line does not say is as it was for the cluster that this host knows. */
   ClusterPlan.Access access(Optional<ClusterPlan> known) {
     Optional<ClusterPlan.Access> earlier = known.map(ClusterPlan::access);

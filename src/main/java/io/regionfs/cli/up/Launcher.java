@@ -49,7 +49,7 @@ record Launcher(Job job, @Nullable String sshConfig) {
     } else if (!isThisHost(host)) {
       words.addAll(ssh());
       words.addAll(List.of("-T", "-x", "-oBatchMode=yes", "-oConnectTimeout=15"));
-      words.addAll(List.of("-oClearAllForwardings=yes", "--", host));
+      words.addAll(List.of("-oClearAllForwardings=yes", "-oRemoteCommand=none", "--", host));
     }
     words.add("/bin/sh");
     ProcessBuilder builder = new ProcessBuilder(words);

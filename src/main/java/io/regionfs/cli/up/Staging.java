@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 
 /**
  * Copies between the cluster and a directory outside. Every host that sees the same directory as
@@ -89,26 +90,27 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
   }
 
   private void copy(Path from, Path to, boolean lastCopy) throws InterruptedException {
-    AgentCall.Tree tree = agents.one("listing files", hosts.get(0), AgentCall.LIST, text(from));
+    AgentCall.Source source = new AgentCall.Source("" + from, lastCopy);
+    AgentCall.Tree tree = agents.one("listing files", hosts.get(0), AgentCall.LIST, source);
+    for (String cache : tree.caches()) {
+      agents.reporter().say(cache + " is a cache, and is left out: its origin has the files");
+    }
     List<List<AgentCall.Item>> shares = TreeCopy.shares(tree.files(), hosts.size());
     String amount =
         "%s (%s)"
             .formatted(
-                Counts.of(
-                    tree.files().stream().mapToLong(file -> file.names().size()).sum(), "file"),
+                Counts.files(tree.files().size() + (long) tree.directories().size()),
                 Sizes.format(tree.files().stream().mapToLong(AgentCall.Item::bytes).sum()));
     Map<String, String> warnings = new LinkedHashMap<>();
-    agents
-        .all(
+    copyFiles(
             "copying " + amount,
-            hosts,
-            AgentCall.COPY,
+            lastCopy,
             host ->
-                new AgentCall.Copy("" + from, "" + to, shares.get(hosts.indexOf(host)), lastCopy))
+                new AgentCall.Copy("" + from, "" + to, shares.get(hosts.indexOf(host)), lastCopy, false))
         .forEach((host, warning) -> warnings.put(host, warning.text()));
     if (!tree.directories().isEmpty()) { // last, for their times and for those that are read-only
-      List<AgentCall.Item> all = List.of(new AgentCall.Item(0, tree.directories()));
-      AgentCall.Copy request = new AgentCall.Copy("" + from, "" + to, all, lastCopy);
+      List<AgentCall.Item> all = List.of(new AgentCall.Item(0, false, tree.directories()));
+      AgentCall.Copy request = new AgentCall.Copy("" + from, "" + to, all, lastCopy, true);
       String warning =
           agents.one("copying directories", hosts.get(0), AgentCall.COPY, request).text();
       warnings.merge(hosts.get(0), warning, (first, second) -> first.isEmpty() ? second : first);
@@ -119,6 +121,18 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
         .say(
             "copied %s from %s to %s on %s"
                 .formatted(amount, from, to, Counts.of(hosts.size(), "host")));
+  }
+
+  /** In a last copy, the failure of one host does not keep the others from saving their shares. */
+  private Map<String, AgentCall.Text> copyFiles(
+      String step, boolean lastCopy, Function<String, AgentCall.Copy> request)
+      throws InterruptedException {
+    if (!lastCopy) {
+      return agents.all(step, hosts, AgentCall.COPY, request);
+    }
+    Agents.Results<AgentCall.Text> results = agents.each(step, hosts, AgentCall.COPY, request);
+    agents.check(results.failures());
+    return results.replies();
   }
 
   /**

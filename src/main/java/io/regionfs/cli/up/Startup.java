@@ -64,7 +64,7 @@ final class Startup {
     List<String> chosen = named.isEmpty() ? hosts.job().hosts() : named;
     boolean inJob = !chosen.isEmpty() && hosts.jobOfSteps().hosts().containsAll(chosen);
     this.job = inJob ? hosts.jobOfSteps() : Launcher.Job.NONE;
-    this.noted = extend && !inJob ? WorkDirectory.knownPlan(mountPoint) : Optional.empty();
+    this.noted = extend && !inJob ? hosts.knownPlan() : Optional.empty();
     this.wanted = chosen.isEmpty() ? noted.map(ClusterPlan::hosts).orElse(chosen) : chosen;
     this.access = hosts.access(noted);
     if (wanted.isEmpty()) {

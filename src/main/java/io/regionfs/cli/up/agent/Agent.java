@@ -87,7 +87,7 @@ public final class Agent {
     answer(
         AgentCall.FINGERPRINT,
         path -> new AgentCall.Text(TreeCopy.fingerprint(Path.of(path.text()))));
-    answer(AgentCall.LIST, path -> whileMounted(copier::list, Path.of(path.text())));
+    answer(AgentCall.LIST, source -> whileMounted(copier::list, source));
     answer(AgentCall.COPY, request -> new AgentCall.Text(whileMounted(copier::copy, request)));
   }
 

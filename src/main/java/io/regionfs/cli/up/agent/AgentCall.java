@@ -77,8 +77,8 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
       new AgentCall<>("fingerprint", Text.class, Text.class, SHORT);
 
   /** Lists all that is below a directory. */
-  public static final AgentCall<Text, Tree> LIST =
-      new AgentCall<>("list", Text.class, Tree.class, LONG);
+  public static final AgentCall<Source, Tree> LIST =
+      new AgentCall<>("list", Source.class, Tree.class, LONG);
 
   /** The reply is a warning, or empty. */
   public static final AgentCall<Copy, Text> COPY =
@@ -126,8 +126,9 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * @param plan null: no cluster
    * @param hasReplica whether it has the state of a metadata replica
    * @param runs whether all of its processes run
+   * @param mounted whether any RegionFS is mounted there
    */
-  public record Found(@Nullable ClusterPlan plan, boolean hasReplica, boolean runs) {}
+  public record Found(@Nullable ClusterPlan plan, boolean hasReplica, boolean runs, boolean mounted) {}
 
   /**
    * A host that can mount.
@@ -169,17 +170,34 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    */
   public record Contents(long files, long bytes, boolean complete) {}
 
-  /** A file with all its hard links. A name is relative, and each of its characters is one byte. */
-  public record Item(long bytes, List<String> names) implements Json.Tuple {}
+  /**
+   * A file with all its hard links. A name is relative, and each of its characters is one byte.
+   *
+   * @param dense whether it may have data although it has no blocks. {@code tar --sparse} would take
+   *     it for one hole
+   */
+  public record Item(long bytes, boolean dense, List<String> names) implements Json.Tuple {}
 
-  /** All below a directory. Parents come before their subdirectories. */
-  public record Tree(List<Item> files, List<String> directories) {}
+  /**
+   * Asks for a tree.
+   *
+   * @param withoutCaches whether to leave out caches. Their origins have the files
+   */
+  public record Source(String directory, boolean withoutCaches) {}
+
+  /**
+   * All below a directory. Parents come before their subdirectories.
+   *
+   * @param caches that were left out, for display
+   */
+  public record Tree(List<Item> files, List<String> directories, List<String> caches) {}
 
   /**
    * Asks to copy files.
    *
    * @param lastCopy whether the source is deleted afterwards. The copy must then be on disk, and no
    *     file may change meanwhile
+   * @param directories whether the items are directories
    */
-  public record Copy(String from, String to, List<Item> items, boolean lastCopy) {}
+  public record Copy(String from, String to, List<Item> items, boolean lastCopy, boolean directories) {}
 }

@@ -3,6 +3,7 @@ package io.regionfs.cli.up.agent;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.admin.CommandException;
 import io.regionfs.auth.SecretFile;
+import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
 import java.io.File;
 import java.io.IOException;
@@ -100,7 +101,7 @@ final class HostShare {
         plan = null;
       }
     }
-    return new AgentCall.Found(plan, processes.hasReplica(), processes.allRun());
+    return new AgentCall.Found(plan, processes.hasReplica(), processes.allRun(), MountTable.now().isRegionFs(mountPoint()));
   }
 
   AgentCall.Examined examine() throws IOException {

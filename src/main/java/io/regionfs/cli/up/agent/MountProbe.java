@@ -10,7 +10,9 @@ import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -60,10 +62,19 @@ record MountProbe(Path mountPoint) {
             Files.walkFileTree(
                 mountPoint,
                 new SimpleFileVisitor<Path>() {
+                  private final Set<Object> seen = new HashSet<>();
+
+                  @Override
+                  public FileVisitResult preVisitDirectory(Path directory, BasicFileAttributes attributes) {
+                    return directory.equals(mountPoint) ? FileVisitResult.CONTINUE : visitFile(directory, attributes);
+                  }
+
                   @Override
                   public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
+                    if (seen.add(attributes.fileKey())) { // hard links count once
                     files.incrementAndGet();
                     bytes.addAndGet(attributes.isRegularFile() ? attributes.size() : 0);
+}
                     return Thread.currentThread().isInterrupted()
                         ? FileVisitResult.TERMINATE
                         : FileVisitResult.CONTINUE;

@@ -1,6 +1,10 @@
 package io.regionfs.cli.up.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.meta.Metadata;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.SystemCallException;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
@@ -14,8 +18,10 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -33,6 +39,9 @@ public final class TreeCopy {
 
   /** Making a file takes about as long as copying so many bytes. */
   private static final long FILE_BYTES = 256 << 10;
+
+  /** So much is copied by one tar. It bounds the room that unfinished copies take. */
+  private static final long BATCH_BYTES = 1 << 30;
 
   private static final int ATTEMPTS = 4;
   private static final int MOST_COMPLAINT_BYTES = 4096;
@@ -68,7 +77,7 @@ public final class TreeCopy {
 
   /** Cuts the list into so many pieces of about equal work. Neighbours stay together. */
   public static List<List<AgentCall.Item>> shares(List<AgentCall.Item> items, int count) {
-    double total = items.stream().mapToDouble(item -> item.bytes() + (double) FILE_BYTES).sum();
+    double total = work(items);
     List<List<AgentCall.Item>> shares = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       shares.add(new ArrayList<>());
@@ -82,33 +91,79 @@ public final class TreeCopy {
     return shares;
   }
 
-  AgentCall.Tree list(Path directory) throws IOException, InterruptedException {
+  private static double work(List<AgentCall.Item> items) {
+    return items.stream().mapToDouble(item -> item.bytes() + (double) FILE_BYTES).sum();
+  }
+
+  AgentCall.Tree list(AgentCall.Source source) throws IOException, InterruptedException {
+    Path directory = Path.of(source.directory());
     Process find =
-        start(directory, List.of("find", ".", "-mindepth", "1", "-printf", "%y %s %n %D:%i %p\\0"));
+        start(directory, List.of("find", ".", "-mindepth", "1", "-printf", "%y %s %n %D:%i %b %p\\0"));
     Future<String> complaints = complaints(find);
     Map<String, AgentCall.Item> files = new LinkedHashMap<>();
     List<String> directories = new ArrayList<>();
+    List<String> caches = new ArrayList<>();
+    String skipped = "/"; // find prints the contents of a directory right after it
+    int top = FilesAt.openDirectory(bytes(source.directory()));
     try (InputStream in = new BufferedInputStream(find.getInputStream())) {
       for (String line = record(in); !line.isEmpty(); line = record(in)) {
         progress.addAndGet(line.length());
-        String[] fields = line.split(" ", 5);
-        if (fields[0].equals("d")) {
-          directories.add(fields[4]);
+        String[] fields = line.split(" ", 6);
+        String name = fields[5];
+        if (name.startsWith(skipped)) {
+          continue;
+        }
+        if (fields[0].equals("d") && source.withoutCaches() && isCache(top, name)) {
+          caches.add(source.directory() + text(name.substring(1)));
+          skipped = name + "/";
+        } else if (fields[0].equals("d")) {
+          directories.add(name);
         } else if (!fields[0].equals("s")) { // a socket means nothing without its process
           long bytes = fields[0].equals("f") ? Long.parseLong(fields[1]) : 0;
+          boolean dense = bytes > 0 && fields[4].equals("0") && !isOneHole(top, name);
           files
               .computeIfAbsent(
-                  fields[2].equals("1") ? fields[4] : fields[3],
-                  key -> new AgentCall.Item(bytes, new ArrayList<>(1)))
+                  fields[2].equals("1") ? name : fields[3],
+                  key -> new AgentCall.Item(bytes, dense, new ArrayList<>(1)))
               .names()
-              .add(fields[4]);
+              .add(name);
         }
       }
+    } finally {
+      LibC.INSTANCE.close(top);
     }
     if (find.waitFor() != 0) {
       throw new CommandException("cannot list " + directory + ": " + result(complaints));
     }
-    return new AgentCall.Tree(List.copyOf(files.values()), directories);
+    return new AgentCall.Tree(List.copyOf(files.values()), directories, caches);
+  }
+
+  private static boolean isCache(int top, String name) {
+    try {
+      return FilesAt.xattr(top, name, Metadata.CACHE) != null;
+    } catch (SystemCallException e) {
+      return false; // copying it fails, too, and says why
+    }
+  }
+
+  /** Some filesystems count no blocks for a file that is small, remote or on tape. */
+  private static boolean isOneHole(int top, String name) {
+    try {
+      int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
+      boolean hole = LibC.INSTANCE.lseek(file, 0, LibC.SEEK_DATA) < 0 && LibC.errno() == FilesAt.ENXIO;
+      LibC.INSTANCE.close(file);
+      return hole;
+    } catch (SystemCallException e) {
+      return false; // copying it fails, too, and says why
+    }
+  }
+
+  static String bytes(String text) {
+    return new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+  }
+
+  static String text(String bytes) {
+    return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
   }
 
   private static String record(InputStream in) throws IOException {
@@ -119,12 +174,16 @@ public final class TreeCopy {
     return bytes.toString(StandardCharsets.ISO_8859_1);
   }
 
-  /** Returns what tar has warned of, or an empty text. */
+  /**
+   * Returns what tar has warned of, or an empty text. A last copy goes on after a failure, because
+   * the cluster may end before anybody can try again.
+   */
   String copy(AgentCall.Copy request) throws IOException, InterruptedException {
+    Queue<CommandException> failures = new ConcurrentLinkedQueue<>();
     List<Future<String>> streams =
         shares(request.items(), STREAMS).stream()
             .filter(share -> !share.isEmpty())
-            .map(share -> inThread(() -> copyAgainIfStale(request, share)))
+            .map(share -> inThread(() -> copyInBatches(request, share, failures)))
             .toList();
     String warning = "";
     for (Future<String> stream : streams) {
@@ -138,7 +197,36 @@ public final class TreeCopy {
         throw new CommandException("cannot write " + request.to() + ": " + result(complaints));
       }
     }
+    if (!failures.isEmpty()) {
+      throw failures.remove();
+    }
     return warning;
+  }
+
+  private String copyInBatches(
+      AgentCall.Copy request, List<AgentCall.Item> items, Queue<CommandException> failures)
+      throws IOException, InterruptedException {
+    String warning = "";
+    for (List<AgentCall.Item> batch : batches(items)) {
+      try {
+        String said = copyAgainIfStale(request, batch);
+        warning = warning.isEmpty() ? said : warning;
+      } catch (CommandException e) {
+        if (!request.lastCopy()) {
+          throw e;
+        }
+        failures.add(e);
+      }
+    }
+    return warning;
+  }
+
+  /** All items of a batch are dense, or none is. */
+  private static List<List<AgentCall.Item>> batches(List<AgentCall.Item> items) {
+    return items.stream().collect(Collectors.groupingBy(AgentCall.Item::dense)).values().stream()
+        .flatMap(kind -> shares(kind, (int) Math.min(kind.size(), Math.ceil(work(kind) / BATCH_BYTES))).stream())
+        .filter(batch -> !batch.isEmpty())
+        .toList();
   }
 
   /** Network filesystems may answer ESTALE while other hosts change the same directory. */
@@ -158,10 +246,31 @@ public final class TreeCopy {
   private String copy(AgentCall.Copy request, List<AgentCall.Item> items)
       throws IOException, InterruptedException {
     List<String> names = items.stream().flatMap(item -> item.names().stream()).toList();
-    makeParents(request.to(), names);
+    List<String> holes = items.get(0).dense() ? List.of() : List.of("--sparse");
+    if (!request.lastCopy() || request.directories()) {
+      makeParents(request.to(), names);
+      return pipe(request, names, holes, List.of());
+    }
+    try (UnfinishedCopies copies = new UnfinishedCopies(request, names)) {
+      makeParents(request.to(), copies.temporaryNames());
+      String warning;
+      try {
+        warning = pipe(request, names, holes, List.of(copies.tarOption()));
+      } catch (CommandException e) {
+        copies.finish(true, progress::incrementAndGet);
+        throw e;
+      }
+      copies.finish(false, progress::incrementAndGet);
+      return warning;
+    }
+  }
+
+  /** Also when it fails, the writer has ended. */
+  private String pipe(AgentCall.Copy request, List<String> names, List<String> readerOptions, List<String> writerOptions)
+      throws IOException, InterruptedException {
     Process reader =
-        tar(request.from(), "-c", "--format=posix", "--sparse", "--null", "--no-recursion", "-T-");
-    Process writer = tar(request.to(), "-xp", "--keep-directory-symlink", "--warning=no-timestamp");
+        tar(request.from(), readerOptions, "-c", "--format=posix", "--null", "--no-recursion", "-T-");
+    Process writer = tar(request.to(), writerOptions, "-xp", "--keep-directory-symlink", "--warning=no-timestamp");
     Future<String> ofReader = complaints(reader);
     Future<String> ofWriter = complaints(writer);
     DaemonThreads.start(() -> feed(names, reader), "names");
@@ -188,17 +297,20 @@ public final class TreeCopy {
     Process mkdir =
         start(Path.of(directory), List.of("sh", "-c", "umask 77; exec xargs -0 mkdir -p --"));
     Future<String> complaints = complaints(mkdir);
-    feed(
-        names.stream().map(name -> name.substring(0, name.lastIndexOf('/'))).distinct().toList(),
-        mkdir);
+    feed(parents(names), mkdir);
     if (mkdir.waitFor() != 0) {
       throw new CommandException("cannot write " + directory + ": " + result(complaints));
     }
   }
 
-  private static Process tar(String directory, String... options) throws IOException {
+  static List<String> parents(List<String> names) {
+    return names.stream().map(name -> name.substring(0, name.lastIndexOf('/'))).distinct().toList();
+  }
+
+  private static Process tar(String directory, List<String> more, String... options) throws IOException {
     List<String> command = new ArrayList<>(List.of("tar"));
     command.addAll(TAR_OPTIONS);
+    command.addAll(more);
     command.addAll(List.of(options));
     return start(Path.of(directory), command);
   }
@@ -206,6 +318,7 @@ public final class TreeCopy {
   private static Process start(Path directory, List<String> command) throws IOException {
     ProcessBuilder builder = new ProcessBuilder(command).directory(directory.toFile());
     builder.environment().remove("TAR_OPTIONS");
+    builder.environment().put("LC_ALL", "C"); // patterns must match names that are not UTF-8
     return builder.start();
   }
 

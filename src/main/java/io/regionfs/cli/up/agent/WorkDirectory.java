@@ -60,10 +60,10 @@ public record WorkDirectory(Path path) {
         DEFAULT_PARENT.resolve("regionfs-up-" + user() + "-" + name(mountPoint, "")));
   }
 
-  /** The cluster that this host has started there, or else is a member of. Not that of a job. */
-  public static Optional<ClusterPlan> knownPlan(String mountPoint) throws IOException {
+  /** The cluster of a note below this parent, or else of a member. Not that of a job. */
+  public static Optional<ClusterPlan> knownPlan(Path parent, String mountPoint) throws IOException {
     String glob = ofNote(mountPoint).path.getFileName() + "*";
-    for (Path path : new WorkDirectory(DEFAULT_PARENT).entries(glob)) {
+    for (Path path : new WorkDirectory(parent).entries(glob)) {
       WorkDirectory directory = new WorkDirectory(path);
       Optional<ClusterPlan> plan = directory.isOurs() ? directory.plan() : Optional.empty();
       if (plan.isPresent() && plan.get().job().isEmpty()) {
