@@ -138,12 +138,16 @@ public final class DownCommand implements Callable<Integer> {
   /** A host finds its cluster only by the user, the host's name and the state directory. */
   private static Map<String, String> otherMounts(Survey survey) {
     Map<String, String> hosts = new LinkedHashMap<>();
-    survey.found().forEach(
-        (host, found) -> {
-          if (found.mounted()) {
-            hosts.put(host, "RegionFS is mounted there, but not by 'up' with this host name, user and --state-dir: give those of 'up', or run 'regionfs umount' there");
-          }
-        });
+    survey
+        .found()
+        .forEach(
+            (host, found) -> {
+              if (found.mounted()) {
+                hosts.put(
+                    host,
+                    "RegionFS is mounted there, but not by 'up' with this host name, user and --state-dir: give those of 'up', or run 'regionfs umount' there");
+              }
+            });
     return hosts;
   }
 

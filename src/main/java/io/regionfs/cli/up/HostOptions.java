@@ -89,7 +89,8 @@ final class HostOptions {
 
   /** The cluster that this host has started at the mount point, or else is a member of. */
   Optional<ClusterPlan> knownPlan() throws IOException {
-    Optional<ClusterPlan> plan = WorkDirectory.knownPlan(WorkDirectory.DEFAULT_PARENT, mountPoint());
+    Optional<ClusterPlan> plan =
+        WorkDirectory.knownPlan(WorkDirectory.DEFAULT_PARENT, mountPoint());
     return plan.isPresent() || stateDirectory == null
         ? plan
         : WorkDirectory.knownPlan(stateDirectory, mountPoint());

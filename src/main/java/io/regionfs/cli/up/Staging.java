@@ -106,7 +106,8 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
             "copying " + amount,
             lastCopy,
             host ->
-                new AgentCall.Copy("" + from, "" + to, shares.get(hosts.indexOf(host)), lastCopy, false))
+                new AgentCall.Copy(
+                    "" + from, "" + to, shares.get(hosts.indexOf(host)), lastCopy, false))
         .forEach((host, warning) -> warnings.put(host, warning.text()));
     if (!tree.directories().isEmpty()) { // last, for their times and for those that are read-only
       List<AgentCall.Item> all = List.of(new AgentCall.Item(0, false, tree.directories()));

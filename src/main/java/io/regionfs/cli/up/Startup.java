@@ -3,7 +3,6 @@ package io.regionfs.cli.up;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.up.agent.AgentCall;
 import io.regionfs.cli.up.agent.ClusterPlan;
-import io.regionfs.cli.up.agent.WorkDirectory;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import java.io.IOException;

@@ -25,10 +25,15 @@ public final class PublicSockets {
   public static Path prepare(MountTable.Mount mount) throws IOException {
     Files.createDirectories(DIRECTORY);
     Files.setPosixFilePermissions(DIRECTORY, PosixFilePermissions.fromString("rwxr-xr-x"));
+    removeStale(mount);
+    return DIRECTORY.resolve(mount.device() + "-" + ProcessHandle.current().pid());
+  }
+
+  /** For root, when the mount's node has been killed. */
+  public static void removeStale(MountTable.Mount mount) throws IOException {
     for (Path stale : socketsOf(mount)) {
       Files.deleteIfExists(stale);
     }
-    return DIRECTORY.resolve(mount.device() + "-" + ProcessHandle.current().pid());
   }
 
   /**

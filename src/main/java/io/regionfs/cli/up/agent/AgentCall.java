@@ -128,7 +128,8 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * @param runs whether all of its processes run
    * @param mounted whether any RegionFS is mounted there
    */
-  public record Found(@Nullable ClusterPlan plan, boolean hasReplica, boolean runs, boolean mounted) {}
+  public record Found(
+      @Nullable ClusterPlan plan, boolean hasReplica, boolean runs, boolean mounted) {}
 
   /**
    * A host that can mount.
@@ -173,8 +174,8 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /**
    * A file with all its hard links. A name is relative, and each of its characters is one byte.
    *
-   * @param dense whether it may have data although it has no blocks. {@code tar --sparse} would take
-   *     it for one hole
+   * @param dense whether it may have data although it has no blocks. {@code tar --sparse} would
+   *     take it for one hole
    */
   public record Item(long bytes, boolean dense, List<String> names) implements Json.Tuple {}
 
@@ -199,5 +200,6 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    *     file may change meanwhile
    * @param directories whether the items are directories
    */
-  public record Copy(String from, String to, List<Item> items, boolean lastCopy, boolean directories) {}
+  public record Copy(
+      String from, String to, List<Item> items, boolean lastCopy, boolean directories) {}
 }

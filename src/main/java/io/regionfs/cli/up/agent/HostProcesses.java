@@ -5,6 +5,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
@@ -192,7 +193,11 @@ final class HostProcesses {
     }
   }
 
-  private void unmount() {
+  private void unmount() throws IOException {
+    Optional<MountTable.Mount> mount = MountTable.now().at(mountPoint);
+    if (mount.isPresent() && Processes.ownUser() == 0) {
+      PublicSockets.removeStale(mount.get());
+    }
     try {
       if (MountTable.now().isRegionFs(mountPoint)) {
         commands.detach(mountPoint);

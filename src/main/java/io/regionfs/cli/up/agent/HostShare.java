@@ -101,7 +101,11 @@ final class HostShare {
         plan = null;
       }
     }
-    return new AgentCall.Found(plan, processes.hasReplica(), processes.allRun(), MountTable.now().isRegionFs(mountPoint()));
+    return new AgentCall.Found(
+        plan,
+        processes.hasReplica(),
+        processes.allRun(),
+        MountTable.now().isRegionFs(mountPoint()));
   }
 
   AgentCall.Examined examine() throws IOException {

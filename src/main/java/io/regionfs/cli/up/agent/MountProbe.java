@@ -65,16 +65,19 @@ record MountProbe(Path mountPoint) {
                   private final Set<Object> seen = new HashSet<>();
 
                   @Override
-                  public FileVisitResult preVisitDirectory(Path directory, BasicFileAttributes attributes) {
-                    return directory.equals(mountPoint) ? FileVisitResult.CONTINUE : visitFile(directory, attributes);
+                  public FileVisitResult preVisitDirectory(
+                      Path directory, BasicFileAttributes attributes) {
+                    return directory.equals(mountPoint)
+                        ? FileVisitResult.CONTINUE
+                        : visitFile(directory, attributes);
                   }
 
                   @Override
                   public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
                     if (seen.add(attributes.fileKey())) { // hard links count once
-                    files.incrementAndGet();
-                    bytes.addAndGet(attributes.isRegularFile() ? attributes.size() : 0);
-}
+                      files.incrementAndGet();
+                      bytes.addAndGet(attributes.isRegularFile() ? attributes.size() : 0);
+                    }
                     return Thread.currentThread().isInterrupted()
                         ? FileVisitResult.TERMINATE
                         : FileVisitResult.CONTINUE;

@@ -98,7 +98,9 @@ public final class TreeCopy {
   AgentCall.Tree list(AgentCall.Source source) throws IOException, InterruptedException {
     Path directory = Path.of(source.directory());
     Process find =
-        start(directory, List.of("find", ".", "-mindepth", "1", "-printf", "%y %s %n %D:%i %b %p\\0"));
+        start(
+            directory,
+            List.of("find", ".", "-mindepth", "1", "-printf", "%y %s %n %D:%i %b %p\\0"));
     Future<String> complaints = complaints(find);
     Map<String, AgentCall.Item> files = new LinkedHashMap<>();
     List<String> directories = new ArrayList<>();
@@ -150,7 +152,8 @@ public final class TreeCopy {
   private static boolean isOneHole(int top, String name) {
     try {
       int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
-      boolean hole = LibC.INSTANCE.lseek(file, 0, LibC.SEEK_DATA) < 0 && LibC.errno() == FilesAt.ENXIO;
+      boolean hole =
+          LibC.INSTANCE.lseek(file, 0, LibC.SEEK_DATA) < 0 && LibC.errno() == FilesAt.ENXIO;
       LibC.INSTANCE.close(file);
       return hole;
     } catch (SystemCallException e) {
@@ -224,7 +227,10 @@ public final class TreeCopy {
   /** All items of a batch are dense, or none is. */
   private static List<List<AgentCall.Item>> batches(List<AgentCall.Item> items) {
     return items.stream().collect(Collectors.groupingBy(AgentCall.Item::dense)).values().stream()
-        .flatMap(kind -> shares(kind, (int) Math.min(kind.size(), Math.ceil(work(kind) / BATCH_BYTES))).stream())
+        .flatMap(
+            kind ->
+                shares(kind, (int) Math.min(kind.size(), Math.ceil(work(kind) / BATCH_BYTES)))
+                    .stream())
         .filter(batch -> !batch.isEmpty())
         .toList();
   }
@@ -266,11 +272,28 @@ public final class TreeCopy {
   }
 
   /** Also when it fails, the writer has ended. */
-  private String pipe(AgentCall.Copy request, List<String> names, List<String> readerOptions, List<String> writerOptions)
+  private String pipe(
+      AgentCall.Copy request,
+      List<String> names,
+      List<String> readerOptions,
+      List<String> writerOptions)
       throws IOException, InterruptedException {
     Process reader =
-        tar(request.from(), readerOptions, "-c", "--format=posix", "--null", "--no-recursion", "-T-");
-    Process writer = tar(request.to(), writerOptions, "-xp", "--keep-directory-symlink", "--warning=no-timestamp");
+        tar(
+            request.from(),
+            readerOptions,
+            "-c",
+            "--format=posix",
+            "--null",
+            "--no-recursion",
+            "-T-");
+    Process writer =
+        tar(
+            request.to(),
+            writerOptions,
+            "-xp",
+            "--keep-directory-symlink",
+            "--warning=no-timestamp");
     Future<String> ofReader = complaints(reader);
     Future<String> ofWriter = complaints(writer);
     DaemonThreads.start(() -> feed(names, reader), "names");
@@ -307,7 +330,8 @@ public final class TreeCopy {
     return names.stream().map(name -> name.substring(0, name.lastIndexOf('/'))).distinct().toList();
   }
 
-  private static Process tar(String directory, List<String> more, String... options) throws IOException {
+  private static Process tar(String directory, List<String> more, String... options)
+      throws IOException {
     List<String> command = new ArrayList<>(List.of("tar"));
     command.addAll(TAR_OPTIONS);
     command.addAll(more);

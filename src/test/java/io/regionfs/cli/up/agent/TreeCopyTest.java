@@ -25,7 +25,8 @@ class TreeCopyTest {
     Files.writeString(from.resolve("good"), "new");
     Files.writeString(to.resolve("good"), "old");
     // One item, so that one tar has both files.
-    List<AgentCall.Item> items = List.of(new AgentCall.Item(0, true, List.of("./lost/speed", "./good")));
+    List<AgentCall.Item> items =
+        List.of(new AgentCall.Item(0, true, List.of("./lost/speed", "./good")));
     AgentCall.Copy request = new AgentCall.Copy("" + from, "" + to, items, true, false);
 
     assertThatThrownBy(() -> new TreeCopy(new AtomicLong()).copy(request))
