@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from restarts import REGIONFS, mount, mounts, node_of, pause_of, run  # type: ignore[import-not-found]
+from restarts import REGIONFS, mount, mounts, node_of, pause_of, run  # type: ignore[import]
 
 REPEATS = 5
 MIB = 1 << 20
