@@ -39,6 +39,11 @@ public record ClusterNode(
         && capacityBytes - usedBytes - bytes > capacityBytes / 16;
   }
 
+  /** Whether so many bytes fit, although they would reach the last sixteenth of the empty host. */
+  public boolean isJustLargeEnoughFor(long bytes) {
+    return capacityBytes - bytes <= capacityBytes / 16 && bytes <= freeBytes();
+  }
+
   /** Whether it is up and a host that lends memory, even if none of that is free. */
   public boolean isLender() {
     return alive && !readOnly && !program;

@@ -169,12 +169,10 @@ final class HostRoom {
               .limit(MOST_TRIED_HOSTS)
               .toList();
       for (int host : hosts) {
-        long least =
-            Math.max(
-                0,
-                (long) (EvictionCalls.RESERVE_SHARE * load(host).getCapacityBytes())
-                    + ask.getBytes()
-                    - free(load(host)));
+        long capacity = load(host).getCapacityBytes();
+        long withReserve = (long) (EvictionCalls.RESERVE_SHARE * capacity) + ask.getBytes();
+        long wanted = withReserve <= capacity ? withReserve : ask.getBytes(); // it fills a host
+        long least = Math.max(0, wanted - free(load(host)));
         Chosen chosen =
             choice.atHost(host, least, least == 0 ? 0 : lacking(host, ask), ask.getInode());
         if (chosen.enough()) {

@@ -54,6 +54,17 @@ public final class Placer {
   }
 
   /**
+   * The hosts that can take a further backup of a part, the emptiest first. A part that has filled
+   * its hosts may use the last sixteenth, or no host of their size could ever replace one of them.
+   */
+  public List<NodeId> forRepair(long bytes) {
+    return hosts.stream()
+        .filter(node -> node.hasRoomFor(bytes) || node.isJustLargeEnoughFor(bytes))
+        .map(ClusterNode::id)
+        .toList();
+  }
+
+  /**
    * A random one of the equally empty hosts, so that many nodes do not all choose the same. It may
    * be full: an empty file needs no memory.
    */

@@ -123,7 +123,7 @@ final class Resync {
         Placer.among(hosts.homes().recentNodes())
             .except(layout.hosts())
             .except(primary.backups().stream().map(Backup::host).toList());
-    for (NodeId host : placer.emptiest(Integer.MAX_VALUE, region.slot().allocatedBytes())) {
+    for (NodeId host : placer.forRepair(region.slot().allocatedBytes())) {
       try {
         return primary.add(host, layout);
       } catch (FsException e) {

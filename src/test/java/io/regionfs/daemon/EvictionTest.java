@@ -32,6 +32,8 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -219,9 +221,10 @@ class EvictionTest {
     small.forEach(file -> file.check(alpha));
   }
 
-  @Test
-  void theCacheGivesWayToABackup() throws InterruptedException {
-    ModelFile large = write(alpha, InodeId.ROOT, MEMORY_BYTES / 2);
+  @ParameterizedTest
+  @ValueSource(ints = {MEMORY_BYTES / 2, MEMORY_BYTES - FILE_BYTES})
+  void theCacheGivesWayToABackup(int bytes) throws InterruptedException {
+    ModelFile large = write(alpha, InodeId.ROOT, bytes);
     var unused = writeMany(beta, cache, 2 * FILES_PER_HOST);
 
     set(large.inode, "replicas", "2");

@@ -53,6 +53,15 @@ class PlacerTest {
   }
 
   @Test
+  void onlyAPartThatFillsAHostIsRepairedInTheLastSixteenth() {
+    Placer nearlyEmpty = Placer.among(List.of(host(1, CAPACITY - 10, true), host(2, 400, true)));
+    assertThat(nearlyEmpty.forRepair(CAPACITY - 20)).containsExactly(id(1));
+    assertThat(nearlyEmpty.forRepair(CAPACITY - 5)).isEmpty();
+    assertThat(nearlyEmpty.forRepair(390)).containsExactly(id(1));
+    assertThat(nearlyEmpty.forRepair(200)).containsExactly(id(1), id(2));
+  }
+
+  @Test
   void newFilesSpreadOverEquallyEmptyHosts() {
     assertThat(Stream.generate(() -> placer.forNewFile().orElseThrow()).limit(100).distinct())
         .containsExactlyInAnyOrder(id(3), id(5));
