@@ -241,11 +241,13 @@ final class EvictionSweeper implements AutoCloseable {
     return new Missing(later.layoutVersion, hosts);
   }
 
-  /** Whether an open file that gives EIO was evicted with its host, by now. */
+  /** Whether an open file that gives EIO has lost all its names with its host, by now. */
   CompletableFuture<Boolean> hasVanished(long file) {
     restorableUntil.put(file, System.nanoTime()); // the reader has found no cached replica
     return (index.contains(file) ? soon() : CompletableFuture.<Void>completedFuture(null))
-        .thenApply(swept -> vanished.contains(file) && !index.contains(file));
+        .thenApply(
+            swept ->
+                vanished.contains(file) && replica.<Boolean>read(names -> !names.hasName(file)));
   }
 
   /** Does not wait. */

@@ -32,10 +32,10 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Directories that evict, with real nodes. {@code EvictCommandTest} has the rules. */
 @Timeout(120)
@@ -272,6 +272,8 @@ class EvictionTest {
     ModelFile lost = write(beta, cache);
     ModelFile open = write(beta, cache);
     open.descriptors.put(alpha, alpha.files().open(open.inode, O_RDONLY, CALLER));
+    ModelFile linked = write(beta, cache);
+    var unused = alpha.files().link(linked.inode, InodeId.ROOT, Name.of("link"));
     set(cache, "replicas", "2");
     ModelFile copied = write(beta, cache);
     cluster.eventually(
@@ -287,6 +289,7 @@ class EvictionTest {
     assertThat(exists(lost)).isFalse();
     assertFails(Errno.ENOENT, () -> open.read(alpha, 0, 1));
     assertFails(Errno.EIO, () -> outside.read(alpha, 0, 1));
+    assertFails(Errno.EIO, () -> linked.read(alpha, 0, 1));
     copied.check(alpha);
   }
 

@@ -372,6 +372,11 @@ public final class Namespace {
     return inode != null && !inode.isAtHome();
   }
 
+  public boolean hasName(long id) {
+    Inode inode = inodes.find(id);
+    return inode != null && inode.links > 0;
+  }
+
   /** Whether the inode has no name and no open any more. */
   public boolean isGone(long id) {
     return inodes.find(id) == null;
