@@ -94,9 +94,10 @@ public final class CacheCalls {
         replica.isWhole()
             ? CompletableFuture.completedFuture(null)
             : files.fetchOf(replica).need(offset, range.getLength());
+    long millis = range.getAtOnce() ? 0 : WANT_MILLIS;
     return present
         .handle((done, failure) -> ready(replica, failure))
-        .completeOnTimeout(CacheReply.getDefaultInstance(), WANT_MILLIS, TimeUnit.MILLISECONDS);
+        .completeOnTimeout(CacheReply.getDefaultInstance(), millis, TimeUnit.MILLISECONDS);
   }
 
   /** Always EIO: the caller would take another errno for a failure of this host itself. */

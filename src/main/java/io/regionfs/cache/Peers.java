@@ -40,6 +40,8 @@ final class Peers {
   private final Metadata metadata;
   private final RemoteRegions regions;
   private final Tracker tracker = new Tracker();
+  private final RangeWaits waits =
+      new RangeWaits((host, range) -> ask(host, CacheCall.newBuilder().setWant(range)));
   private final Map<NodeId, Long> silentSince = new ConcurrentHashMap<>();
 
   /**
@@ -57,6 +59,10 @@ final class Peers {
 
   RemoteRegions regions() {
     return regions;
+  }
+
+  RangeWaits waits() {
+    return waits;
   }
 
   /** Of the files that this host tracks. */

@@ -57,11 +57,15 @@ final class SealedRegion extends ReadOnlyRegion {
 
   @Override
   public void prepare() {
-    CachedReplica replica = cached.find(file.inode());
-    if (replica == null || !replica.has(0)) {
-      files.withBuffer(buffer -> read(0, 1, buffer, (address, length) -> {}));
+    // Many opens may wait for a slow origin, so they wait without a buffer.
+    if (size() > 0 && !hasStart(cached.find(file.inode())) && !hasStart(fetched(0, 1))) {
+      files.withBuffer(buffer -> upstream.read(0, 1, buffer));
     }
     files.origins().opened(file.inode());
+  }
+
+  private static boolean hasStart(@Nullable CachedReplica replica) {
+    return replica != null && replica.has(0);
   }
 
   private long size() {
@@ -69,6 +73,12 @@ final class SealedRegion extends ReadOnlyRegion {
   }
 
   private boolean readCached(long offset, int length, TransferBuffer staging) {
+    CachedReplica replica = fetched(offset, length);
+    return replica != null && replica.read(offset, length, staging);
+  }
+
+  /** Returns the replica once it has the range, or was evicted; null if this host gets none. */
+  private @Nullable CachedReplica fetched(long offset, int length) {
     if (!begun) {
       begin();
     }
@@ -76,14 +86,11 @@ final class SealedRegion extends ReadOnlyRegion {
     if (replica == null && file.hasOrigin()) {
       replica = beginAgain(offset);
     }
-    if (replica == null) {
-      return false;
-    }
-    if (!replica.isWhole()) {
+    if (replica != null && !replica.isWhole()) {
       Fetch fetch = files.fetchOf(replica);
       fetch.await(fetch.need(offset, length));
     }
-    return replica.read(offset, length, staging);
+    return replica;
   }
 
   /**

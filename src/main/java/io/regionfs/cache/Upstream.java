@@ -8,7 +8,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
-import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.WantRange;
@@ -207,7 +206,7 @@ final class Upstream implements AutoCloseable {
           WantRange.newBuilder().setReplica(replica).setOffset(offset).setLength(length).build();
       long start = System.nanoTime();
       while (!whole) {
-        CacheReply reply = peers.ask(host, CacheCall.newBuilder().setWant(range));
+        CacheReply reply = peers.waits().ask(range, System.nanoTime() - start);
         if (reply.getReady()) {
           whole = reply.getWhole();
           return;

@@ -63,6 +63,9 @@ public final class OriginClient implements Origins, AutoCloseable {
   private static final Duration QUESTION = Duration.ofSeconds(4);
   private static final long PAUSE_MILLIS = 200;
 
+  /** Stands for a cache in the key of the connections whose calls do not wait for an origin. */
+  private static final InodeId NO_CACHE = InodeId.ROOT;
+
   /** For so long after a failure, a host is asked last, and the log is not told again. */
   private static final long REMEMBERED_NANOS = Duration.ofSeconds(10).toNanos();
 
@@ -70,15 +73,18 @@ public final class OriginClient implements Origins, AutoCloseable {
   private final RpcTransport transport;
   private final @Nullable Duration timeout;
   private final boolean program;
-  private final Map<NodeId, Peer> peers = new ConcurrentHashMap<>();
-  private final Map<Attempt, Long> failedAt = new ConcurrentHashMap<>();
+
+  /** Each cache has its own connections, because a hung origin takes all their places for calls. */
+  private final Map<CacheAt, Peer> peers = new ConcurrentHashMap<>();
+
+  private final Map<CacheAt, Long> failedAt = new ConcurrentHashMap<>();
   private final Map<InodeId, Long> warnedAt = new ConcurrentHashMap<>();
   private volatile @Nullable Own own;
   private volatile boolean closed;
 
   private record Peer(InetSocketAddress address, RpcClient client) {}
 
-  private record Attempt(InodeId cache, NodeId host) {}
+  private record CacheAt(InodeId cache, NodeId host) {}
 
   private record Own(NodeId node, RpcHandler service) {}
 
@@ -165,7 +171,7 @@ public final class OriginClient implements Origins, AutoCloseable {
   /** How far that import is. */
   public CacheImport importAt(NodeId host, InodeId top) {
     OriginCall.Builder call = OriginCall.newBuilder().setInode(top.value()).setRefresh(false);
-    Reply reply = ask(metadata.node(host), call, COMMAND);
+    Reply reply = ask(metadata.node(host), NO_CACHE, call, COMMAND);
     if (reply.getErrno() != 0) {
       throw new FsException(Errno.of(reply.getErrno()), reply.getDetail());
     }
@@ -176,7 +182,7 @@ public final class OriginClient implements Origins, AutoCloseable {
   public CacheCounts countsAt(ClusterNode host, InodeId top) {
     OriginCall.Builder call =
         OriginCall.newBuilder().setInode(top.value()).setCounts(Ping.getDefaultInstance());
-    Reply reply = ask(host, call, QUESTION);
+    Reply reply = ask(host, NO_CACHE, call, QUESTION);
     return reply.getErrno() == 0
         ? reply.getCacheCounts()
         : CacheCounts.newBuilder().setUnreachable(reply.getDetail()).build();
@@ -197,7 +203,7 @@ public final class OriginClient implements Origins, AutoCloseable {
           mayAnswer = true;
           break;
         }
-        Reply reply = ask(host, call.apply(host.id()), shorter(attempt, left));
+        Reply reply = ask(host, top, call.apply(host.id()), shorter(attempt, left));
         if (reply.getErrno() == 0) {
           return new Answer(host, reply);
         }
@@ -206,7 +212,7 @@ public final class OriginClient implements Origins, AutoCloseable {
         if (!silent && errno != Errno.ENXIO) {
           throw warned(top, new FsException(errno, reply.getDetail()));
         }
-        failedAt.put(new Attempt(top, host.id()), System.nanoTime());
+        failedAt.put(new CacheAt(top, host.id()), System.nanoTime());
         reasons.add(host.name() + ": " + reply.getDetail());
         mayAnswer |= silent;
       }
@@ -255,7 +261,7 @@ public final class OriginClient implements Origins, AutoCloseable {
     Collections.shuffle(hosts, new Random(new SplittableRandom(subject.value()).nextLong()));
     Set<ClusterNode> failed =
         hosts.stream()
-            .filter(host -> isRecent(failedAt.get(new Attempt(top, host.id()))))
+            .filter(host -> isRecent(failedAt.get(new CacheAt(top, host.id()))))
             .collect(Collectors.toSet());
     hosts.sort(
         Comparator.<ClusterNode, Boolean>comparing(failed::contains)
@@ -269,12 +275,12 @@ public final class OriginClient implements Origins, AutoCloseable {
   }
 
   /** A host that does not answer counts as one that has answered EAGAIN. */
-  private Reply ask(ClusterNode host, OriginCall.Builder call, Duration deadline) {
+  private Reply ask(ClusterNode host, InodeId cache, OriginCall.Builder call, Duration deadline) {
     Request request = Request.newBuilder().setClientId(1).setOrigin(call).build();
     RpcHandler service = serviceOf(host.id());
     try {
       if (service == null) {
-        return clientOf(host).call(request, deadline);
+        return clientOf(host, cache).call(request, deadline);
       }
       CompletableFuture<Reply> reply = new CompletableFuture<>();
       service.handle(request, reply::complete);
@@ -287,10 +293,10 @@ public final class OriginClient implements Origins, AutoCloseable {
   }
 
   @SuppressWarnings("MustBeClosedChecker") // closed when the address changes, or by close()
-  private RpcClient clientOf(ClusterNode host) {
+  private RpcClient clientOf(ClusterNode host, InodeId cache) {
     return peers.compute(
-            host.id(),
-            (id, known) -> {
+            new CacheAt(cache, host.id()),
+            (key, known) -> {
               if (known != null && known.address.equals(host.rpc())) {
                 return known;
               }

@@ -1,0 +1,57 @@
+package io.regionfs.cache;
+
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.CacheReply;
+import io.regionfs.proto.WantRange;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
+
+/**
+ * Waits for ranges that peers are still fetching. A connection has few places for calls. If slow
+ * files took them all, the calls for other files would time out, and the peer would count as
+ * silent. So only some calls wait at a peer, and the others poll. Safe for use by many threads.
+ */
+final class RangeWaits {
+  /** Of the 15 calls that a connection has in flight. */
+  static final int MOST_WAITING = 10;
+
+  private static final long SHORTEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+  private static final long LONGEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  private final BiFunction<NodeId, WantRange, CacheReply> call;
+  private final Map<NodeId, Semaphore> places = new ConcurrentHashMap<>();
+
+  RangeWaits(BiFunction<NodeId, WantRange, CacheReply> call) {
+    this.call = call;
+  }
+
+  /**
+   * Returns when the peer has the range, or after a while.
+   *
+   * @param waitedNanos how long the caller has asked for the range so far
+   */
+  CacheReply ask(WantRange range, long waitedNanos) {
+    NodeId host = new NodeId(range.getReplica().getNode());
+    Semaphore free = places.computeIfAbsent(host, key -> new Semaphore(MOST_WAITING, true));
+    if (!free.tryAcquire()) {
+      CacheReply now = call.apply(host, range.toBuilder().setAtOnce(true).build());
+      long pause = Math.min(SHORTEST_PAUSE_NANOS + waitedNanos / 2, LONGEST_PAUSE_NANOS);
+      try {
+        if (now.getReady() || !free.tryAcquire(pause, TimeUnit.NANOSECONDS)) {
+          return now;
+        }
+      } catch (InterruptedException e) {
+        throw SealedFiles.interrupted(new InodeId(range.getReplica().getInode()), e);
+      }
+    }
+    try {
+      return call.apply(host, range);
+    } finally {
+      free.release();
+    }
+  }
+}
