@@ -186,8 +186,7 @@ final class Restores {
       case PRIMARY -> {
         // Its own part gets the bytes of the others. That harms nothing if the service refuses.
         LentRegion own = memory.find(file.inode());
-        claim.accept(own);
-        memory.reportMemory(own);
+        memory.mergeParts(own, () -> claim.accept(own));
       }
       case IN_SYNC, SYNCING ->
           throw new FsException(Errno.EBUSY, "it has a backup of a part of the file");

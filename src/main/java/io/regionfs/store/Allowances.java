@@ -7,6 +7,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.Executors;
@@ -49,6 +50,9 @@ public final class Allowances implements AutoCloseable {
   private static final long PAUSE_MILLIS = 100;
 
   private final ConcurrentMap<InodeId, Known> known = new ConcurrentHashMap<>();
+
+  /** See {@link #exempt}. */
+  private final Set<InodeId> exempt = ConcurrentHashMap.newKeySet();
 
   /** Null: no quota limits the memory of files. */
   private volatile @Nullable AllowanceService service;
@@ -163,11 +167,25 @@ public final class Allowances implements AutoCloseable {
 
   /** Whether the region may use so much memory. The caller holds the region's exclusive lock. */
   boolean allows(InodeId inode, long bytes) {
-    if (service == null) {
+    if (service == null || exempt.contains(inode)) {
       return true;
     }
     Known region = known.get(inode);
     return region != null && region.allows(bytes, version);
+  }
+
+  /**
+   * Runs a task that gives the region bytes which the quotas count already, for other parts of its
+   * file. The service then hears what the region uses.
+   */
+  void exempt(LentSlot region, Runnable task) {
+    exempt.add(region.inode());
+    try {
+      task.run();
+    } finally {
+      exempt.remove(region.inode());
+      freed(region);
+    }
   }
 
   private Known of(LentSlot region) {

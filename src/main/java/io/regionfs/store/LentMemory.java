@@ -463,9 +463,9 @@ public final class LentMemory implements Regions {
     return cached;
   }
 
-  /** Tells the service again what a region uses of its quota, because its part has changed. */
-  public void reportMemory(LentRegion region) {
-    host.allowances().freed(region.lentSlot());
+  /** Runs a task that gives a region the bytes of its file's other parts. No quota refuses them. */
+  public void mergeParts(LentRegion region, Runnable task) {
+    host.allowances().exempt(region.lentSlot(), task);
   }
 
   public BackupReplicas heldCopies() {

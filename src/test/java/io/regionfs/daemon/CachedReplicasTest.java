@@ -8,6 +8,7 @@ import static io.regionfs.daemon.SealedCluster.hasWhole;
 import static io.regionfs.daemon.SealedCluster.set;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.admin.QuotaMessages;
 import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.data.BackingFile;
 import io.regionfs.model.Errno;
@@ -184,6 +185,9 @@ class CachedReplicasTest {
     set(host(0), striped, "stripe", "2x64K");
     ModelFile file = hosts.sealed(host(0), striped, 3 * MIB);
     ModelFile uncached = hosts.sealed(host(0), striped, MIB);
+    QuotaMessages.SetLimits full =
+        new QuotaMessages.SetLimits(null, 4L * MIB, null, striped.value());
+    assertThat(hosts.cluster.quotas().set(full).unaware()).isEmpty();
     assertThat(hosts.prefetch(host(1), file)).isEmpty();
     host(0).kill();
     host(0).loseMemory();
@@ -195,5 +199,9 @@ class CachedReplicasTest {
         () -> assertThat(hosts.layout(file).hosts()).containsExactly(host(1).id()));
     file.check(host(0));
     file.check(host(1));
+    hosts.cluster.eventually(
+        () ->
+            assertThat(hosts.cluster.quotas().check(new QuotaMessages.Check(false)).right())
+                .isTrue());
   }
 }
