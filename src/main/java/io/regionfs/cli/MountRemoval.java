@@ -36,6 +36,10 @@ final class MountRemoval {
     if (LibC.INSTANCE.umount2(mountPoint.toString(), lazy ? LibC.MNT_DETACH : 0) != 0) {
       int errno = LibC.errno();
       if (errno == EPERM) {
+        if (RootsMounts.all().stream().anyMatch(node -> node.mountPoint().equals(mountPoint))) {
+          throw new CommandException(
+              "permission denied: root has mounted " + mountPoint + ", so unmount it as root");
+        }
         fusermount(mountPoint, lazy);
         return;
       }

@@ -104,7 +104,9 @@ class UpIT {
     }
   }
 
-  /** The user's program lies where only the host login sees it. */
+  /**
+   * The user's program lies where only the host login sees it. On gpu01, a stranger has that path.
+   */
   @Test
   void aUserBringsTheProgramAlongAndAllEndsWhenRunIsKilled() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
@@ -112,6 +114,7 @@ class UpIT {
           """
           mkdir -p /tmp/own/scripts /tmp/own/lib; cp "$(command -v regionfs)" /tmp/own/scripts; cp '%s' /tmp/own/lib
           chmod -R a+rX /tmp/own; chown 1234 .
+          tar -C /tmp -c own | ssh gpu01 'cd /tmp; tar -x; echo exit 9 >own/scripts/regionfs; chown -R 4321 own'
           HOME=/run/home setpriv --reuid 1234 --regid 1234 --clear-groups /tmp/own/scripts/regionfs run /mnt/r --hosts gpu01,gpu02 \\
             --memory 32M -- sh -c 'ssh gpu01 "id -un >/mnt/r/who" && ssh gpu02 cat /mnt/r/who && touch ready && tail -f /dev/null' \\
             >log 2>&1 &

@@ -98,6 +98,7 @@ class UserCommandsIT {
           asUser(mounts, "quota", "set", mnt.resolve("homes/mine"), "--files", "none");
       assertThat(refused.exit()).isEqualTo(1);
       assertThat(refused.err()).contains("only root may");
+      assertThat(asUser(mounts, "umount", mnt).err()).contains("unmount it as root");
       aCacheIsReadWithTheUsersRights(mounts, mnt);
 
       ControlClient anybody =

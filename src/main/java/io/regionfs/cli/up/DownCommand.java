@@ -213,7 +213,7 @@ public final class DownCommand implements Callable<Integer> {
     } catch (CommandException e) {
       agents.reporter().say("" + e.getMessage());
       throw new CommandException(
-          "the stage-out has failed, so %s stays up with its files: try again, give another --stage-out, or give them up with --discard"
+          "the stage-out has failed, so %s stays up with its files: mend the cause ('regionfs status' on a host tells of lost files) and try again, give another --stage-out, or give them up with --discard"
               .formatted(plan.mountPoint()),
           e);
     }

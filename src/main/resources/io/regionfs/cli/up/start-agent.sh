@@ -18,6 +18,9 @@ is_this_build() {
 # shellcheck disable=SC3067 # dash, bash and busybox have -O
 is_ours() { [ ! -L "$work" ] && [ -d "$work" ] && [ -O "$work" ]; }
 
+# The path of the caller's program may be in a place such as /tmp, where another user of this host can have put anything.
+is_trusted() { case $(stat -c %u -- "$1") in 0 | "$(id -u)") ;; *) return 1 ;; esac; }
+
 # receive NUMBER BYTES PATH. Each file is asked for by itself, because 'head' may read more than it prints.
 receive() {
   printf 'regionfs-agent {"wantsFile":%s}\n' "$1"
@@ -49,9 +52,8 @@ main() {
   work=$base/regionfs-up-$(id -u)-$name
   program=$work/program-$jar_bytes
   export ROCKSDB_SHAREDLIB_DIR="$work" # a replica that has to unpack that library would leave it in /tmp
-  for candidate in "$launcher" "$(command -v regionfs)"; do
-    if is_this_build "$candidate"; then exec "$candidate" agent "$work"; fi
-  done
+  if is_this_build "$launcher" && is_trusted "$top"; then exec "$top" agent "$work"; fi
+  if is_this_build "$(command -v regionfs)"; then exec "$top" agent "$work"; fi
   { is_ours && is_this_build "$program/scripts/regionfs"; } || bring
   exec "$program/scripts/regionfs" agent "$work"
 }
