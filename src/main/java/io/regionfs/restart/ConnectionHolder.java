@@ -35,7 +35,8 @@ import org.slf4j.LoggerFactory;
 public final class ConnectionHolder implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ConnectionHolder.class);
 
-  static final String NAME = "regionfs-holder";
+  /** A word of its command line. */
+  public static final String NAME = "regionfs-holder";
 
   /** So many nodes in a row may end early. */
   public static final int MOST_ATTEMPTS = 10;

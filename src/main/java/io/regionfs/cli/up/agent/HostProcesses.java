@@ -3,13 +3,14 @@ package io.regionfs.cli.up.agent;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
+import io.regionfs.daemon.Launch;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
-import io.regionfs.restart.HolderNote;
+import io.regionfs.restart.ConnectionHolder;
 import io.regionfs.restart.MountRecords;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -17,8 +18,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
@@ -30,6 +33,7 @@ import java.util.stream.IntStream;
  */
 final class HostProcesses {
   private static final Duration END = Duration.ofSeconds(30);
+  private static final long POLL_MILLIS = 10;
   private static final int LONGEST_NAME = 64;
 
   private final WorkDirectory work;
@@ -160,27 +164,16 @@ final class HostProcesses {
     Path memory =
         Path.of(plan.member(host).orElseThrow().settings().memoryDirectory())
             .resolve(Directories.ofThisProcess().memory(work.node()).getFileName());
-    MountRecords.discard(memory); // so that no other node takes over
-    Path holder = running.holderNote(mountPoint);
-    HolderNote note = entry().isPresent() ? HolderNote.read(holder) : null;
-    List<ProcessHandle> all = new ArrayList<>(ProcessHandle.current().descendants().toList());
-    if (note != null && note.isHeld()) {
-      ProcessHandle.of(note.node()).ifPresent(all::add);
-    }
-    processOf(work.node()).ifPresent(all::add);
-    processOf(work.replica()).ifPresent(all::add);
-    all.forEach(ProcessHandle::destroyForcibly);
-    boolean ended = await(() -> all.stream().allMatch(HostProcesses::hasEnded), END);
+    boolean ended = kill(memory);
 
     Optional<RunningMounts.Entry> entry = running.at(mountPoint);
     boolean foreign = entry.isPresent() && entry().isEmpty() && entry.get().isRunning();
     if (!foreign && Files.isDirectory(work.node())) {
       unmount();
+      Files.deleteIfExists(running.holderNote(mountPoint));
     }
     if (entry.isPresent() && entry().isPresent()) {
       running.remove(entry.get());
-      boolean unused = await(() -> !HolderNote.read(holder).isHeld(), END);
-      Files.deleteIfExists(holder);
     }
 
     if (Files.isDirectory(memory) && !LentDirectory.remove(memory).isEmpty()) {
@@ -190,6 +183,53 @@ final class HostProcesses {
     if (!ended) {
       throw new CommandException(
           "a killed process has not ended within " + END.toSeconds() + " s: see 'ps' and 'dmesg'");
+    }
+  }
+
+  /**
+   * The holder of a killed node may have started another one, which no file names yet. So processes
+   * are found by their command lines. A holder ends by itself when the records are gone.
+   *
+   * @return whether all have ended in time
+   */
+  private boolean kill(Path memory) throws IOException, InterruptedException {
+    Set<ProcessHandle> all = new HashSet<>(ProcessHandle.current().descendants().toList());
+    processOf(work.node()).ifPresent(all::add);
+    processOf(work.replica()).ifPresent(all::add);
+    MountRecords.discard(memory);
+    all.forEach(ProcessHandle::destroyForcibly);
+    String mark = "\0--state-dir\0" + work.node() + "\0";
+    long end = System.nanoTime() + END.toNanos();
+    // A process has no command line for a moment of exec(2), so one look is not enough.
+    for (int quiet = 0; quiet < 2; ) {
+      if (System.nanoTime() - end > 0) {
+        return false;
+      }
+      TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+      MountRecords.discard(memory); // a node that was starting may have made them again
+      for (ProcessHandle process : ProcessHandle.allProcesses().toList()) {
+        String words = commandLineOfOwn(process);
+        if (words.contains(mark) && words.contains("\0" + Launch.IN_BACKGROUND + "\0")) {
+          all.add(process);
+          if (!words.contains("\0" + ConnectionHolder.NAME + "\0")) {
+            process.destroyForcibly();
+          }
+        }
+      }
+      quiet = all.stream().allMatch(HostProcesses::hasEnded) ? quiet + 1 : 0;
+    }
+    return true;
+  }
+
+  /** Empty if the process has ended, or is another user's. */
+  private static String commandLineOfOwn(ProcessHandle process) {
+    Path directory = Path.of("/proc/" + process.pid());
+    try {
+      return Integer.valueOf(Processes.ownUser()).equals(Files.getAttribute(directory, "unix:uid"))
+          ? new String(Files.readAllBytes(directory.resolve("cmdline")), StandardCharsets.UTF_8)
+          : "";
+    } catch (IOException e) {
+      return "";
     }
   }
 
@@ -222,7 +262,7 @@ final class HostProcesses {
       if (System.nanoTime() - end > 0) {
         return false;
       }
-      TimeUnit.MILLISECONDS.sleep(10);
+      TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
     }
     return true;
   }
