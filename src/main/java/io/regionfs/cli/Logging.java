@@ -16,6 +16,7 @@ import ch.qos.logback.core.util.FileSize;
 import io.regionfs.model.UserInput;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Configures logging. Commands log warnings to stderr. A node in the background logs everything to
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 public final class Logging extends ContextAwareBase implements Configurator {
   static final int BELOW_CONFIGURATION_FILES = ConfiguratorRank.FALLBACK + 1;
 
-  /** System property with the path of the log file. Set before the first logger is made. */
+  /** System property with the path of the log file. */
   private static final String FILE = "regionfs.log";
 
   private static final String LEVEL = "regionfs.log.level";
@@ -45,16 +46,24 @@ public final class Logging extends ContextAwareBase implements Configurator {
    */
   private static final String ENGINE = "com.alipay";
 
+  /** The name of an appender. */
+  private static final String STDERR = "regionfs-stderr";
+
   private static final long FILE_BYTES = 10L << 20;
   private static final int OLD_FILES = 3;
 
-  /** Logs to this file from now on; null: to stderr. Call this before anything is logged. */
+  /** Logs to this file from now on; null: to stderr. */
   static void to(@Nullable Path file) {
     System.setProperty(ENGINES_OWN, "true");
     if (file != null) {
       System.setProperty(FILE, file.toString());
     }
     System.setProperty(LEVEL, "INFO");
+    // A class that was used to read the options may have made its logger already.
+    if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context
+        && context.getLogger(Logger.ROOT_LOGGER_NAME).detachAppender(STDERR)) {
+      var unused = new Logging().configure(context);
+    }
   }
 
   @Override
@@ -93,6 +102,7 @@ public final class Logging extends ContextAwareBase implements Configurator {
 
   private static OutputStreamAppender<ILoggingEvent> toStderr() {
     ConsoleAppender<ILoggingEvent> appender = new ConsoleAppender<>();
+    appender.setName(STDERR);
     appender.setTarget("System.err");
     return appender;
   }

@@ -116,7 +116,7 @@ class UpIT {
           chmod -R a+rX /tmp/own; chown 1234 .
           tar -C /tmp -c own | ssh gpu01 'cd /tmp; tar -x; echo exit 9 >own/scripts/regionfs; chown -R 4321 own'
           HOME=/run/home setpriv --reuid 1234 --regid 1234 --clear-groups /tmp/own/scripts/regionfs run /mnt/r --hosts gpu01,gpu02 \\
-            --memory 32M -- sh -c 'ssh gpu01 "id -un >/mnt/r/who" && ssh gpu02 cat /mnt/r/who && touch ready && tail -f /dev/null' \\
+            --memory 1%% -- sh -c 'ssh gpu01 "test -s /tmp/regionfs-up-*/node/regionfs.log && id -un >/mnt/r/who" && ssh gpu02 cat /mnt/r/who && touch ready && tail -f /dev/null' \\
             >log 2>&1 &
           while [ ! -e ready ] && kill -0 $!; do sleep 0.1; done
           kill -KILL $!; cat log"""
