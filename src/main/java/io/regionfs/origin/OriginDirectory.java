@@ -13,6 +13,8 @@ import io.regionfs.posix.Memory;
 import io.regionfs.posix.SystemCallException;
 import io.regionfs.proto.CacheRecord;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -36,7 +38,10 @@ final class OriginDirectory {
   /** Does not wait if the name has become a FIFO. */
   private static final int TO_READ = FilesAt.O_NOFOLLOW | LibC.O_NONBLOCK | O_NOCTTY;
 
-  private static final int GROUP_BITS = 070;
+  private static final int NOT_OWNER_BITS = 077;
+  private static final int ACL_USER = 2;
+  private static final int ACL_GROUP_OBJ = 4;
+  private static final int ACL_GROUP = 8;
   private static final String ACL = "system.posix_acl_access";
 
   private final String top;
@@ -142,10 +147,26 @@ final class OriginDirectory {
       return new Found(stat, 0777, FilesAt.readLink(directory, name));
     }
     int mode = stat.mode() & 0555;
-    // With an ACL, the group bits are its mask, and may be meant for other users than the group.
-    int beyondOthers = mode & GROUP_BITS & ~(mode << 3);
-    boolean masks = beyondOthers != 0 && FilesAt.xattr(directory, name, ACL) != null;
-    return new Found(stat, masks ? mode & ~beyondOthers : mode, "");
+    byte[] acl = (mode & NOT_OWNER_BITS) == 0 ? null : FilesAt.xattr(directory, name, ACL);
+    return new Found(stat, acl == null ? mode : within(mode, acl), "");
+  }
+
+  /**
+   * Takes from group and others what the ACL denies to any of them. The group bits of the mode are
+   * the ACL's mask. Source: linux/posix_acl_xattr.h.
+   */
+  private static int within(int mode, byte[] acl) {
+    ByteBuffer entries = ByteBuffer.wrap(acl).order(ByteOrder.LITTLE_ENDIAN);
+    int mask = mode >> 3 & 7;
+    int group = mask;
+    int others = mode & 7;
+    for (int at = Integer.BYTES; at + Long.BYTES <= acl.length; at += Long.BYTES) {
+      int tag = entries.getShort(at);
+      int permitted = entries.getShort(at + Short.BYTES) & mask;
+      group &= tag == ACL_USER || tag == ACL_GROUP_OBJ ? permitted : group;
+      others &= tag == ACL_USER || tag == ACL_GROUP ? permitted : others;
+    }
+    return (mode & ~NOT_OWNER_BITS) | group << 3 | others;
   }
 
   /** A range of a file; null if the file is not of this version, before or after it was read. */

@@ -8,6 +8,8 @@ import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.Attached;
+import io.regionfs.proto.BeginPart;
+import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.ChangeWord;
 import io.regionfs.proto.CheckAllowances;
 import io.regionfs.proto.CommitAppend;
@@ -136,6 +138,9 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setReportLost(InodeList.getDefaultInstance()),
             HomeCallSender.to(1).setAdoptCopy(AdoptCopy.getDefaultInstance()),
             HomeCallSender.to(1).setFence(1),
+            HomeCallSender.to(1).setBeginPart(BeginPart.getDefaultInstance()),
+            HomeCallSender.to(1)
+                .setCache(CacheCall.newBuilder().setEvict(InodeList.getDefaultInstance())),
             HomeCallSender.to(1).setJournal(JournalCall.getDefaultInstance()),
             HomeCallSender.to(1).setReplaceLost(Ping.getDefaultInstance()));
     Set<HomeCall.CallCase> untried = EnumSet.allOf(HomeCall.CallCase.class);
@@ -155,6 +160,7 @@ class ReadOnlyHostTest {
       var unused = reader.ask(question);
       untried.remove(question.getCallCase());
     }
+    untried.remove(HomeCall.CallCase.EQUAL_BACKUPS); // a question, for a host that replicates
     assertThat(untried).containsExactly(HomeCall.CallCase.CALL_NOT_SET);
     assertThat(host.read(host.open(1), 0, 2 * MIB)).isEqualTo(pattern(MIB, 1));
   }

@@ -14,9 +14,12 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
+import java.util.List;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class OriginDirectoryTest {
   private static final int USER = 54_321;
@@ -58,6 +61,17 @@ class OriginDirectoryTest {
       Files.setLastModifiedTime(Files.writeString(file, "other"), time);
     } while (version(file).ctime() == first.ctime());
     assertThat(origin.read("a", first, 0, 5)).isNull();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"u:54321:r, 444", "u:54321:-, 400", "g:54322:-, 440", "'g::-,o::-,u:54321:r', 400"})
+  void theModePermitsNobodyMoreThanTheAclDoes(String acl, String mode) throws Exception {
+    Path file = mode(Files.writeString(here.resolve("a"), "private"), "rw-r--r--");
+    int status = new ProcessBuilder("setfacl", "-m", acl, file.toString()).start().waitFor();
+    assumeThat(status).as("the temporary directory has no ACLs").isZero();
+    assertThat(new OriginDirectory(own(here)).find("", List.of("a"), name -> true).values())
+        .extracting(found -> Integer.toOctalString(found.mode()))
+        .containsExactly(mode);
   }
 
   @Test
