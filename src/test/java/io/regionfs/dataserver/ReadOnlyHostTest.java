@@ -138,6 +138,7 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setReportLost(InodeList.getDefaultInstance()),
             HomeCallSender.to(1).setAdoptCopy(AdoptCopy.getDefaultInstance()),
             HomeCallSender.to(1).setFence(1),
+            HomeCallSender.to(1).setFindAppend(HomeCall.getDefaultInstance().getFindAppend()),
             HomeCallSender.to(1).setBeginPart(BeginPart.getDefaultInstance()),
             HomeCallSender.to(1)
                 .setCache(CacheCall.newBuilder().setEvict(InodeList.getDefaultInstance())),
