@@ -221,6 +221,12 @@ final class NodeRestarts implements AutoCloseable {
         reason = line.startsWith(Launch.FAILED) ? line.substring(Launch.FAILED.length()) : reason;
       }
     }
+    if (warm.isDone()) {
+      throw new IOException(
+          "the new one was not ready within "
+              + ConnectionHolder.PATIENCE.toSeconds()
+              + " s: try again when the host is less busy");
+    }
     throw new IOException("the new one cannot start: " + reason);
   }
 
