@@ -93,6 +93,11 @@ public final class LockRanges {
     return ranges.values();
   }
 
+  /** Those of {@link #all} whose first byte is one of these. */
+  public Iterable<Range> startingIn(long first, long last) {
+    return ranges.subMap(first, true, last, true).values();
+  }
+
   public int size() {
     return ranges.size();
   }

@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 
 /**
  * The locks of this host's programs. A range is recorded after the metadata service has granted it,
@@ -37,7 +38,10 @@ public final class LockRecords {
   private static final class Held {
     final LockRanges ranges = new LockRanges();
     final Set<Long> handles = new HashSet<>(2);
-    Map<Lock, Integer> slots = Map.of();
+
+    /** The records of each range, by its first byte. */
+    final TreeMap<Long, Map<Lock, Integer>> slots = new TreeMap<>();
+
     int pid;
   }
 
@@ -85,38 +89,47 @@ public final class LockRecords {
   public synchronized void taken(Lock lock) {
     Held own = held.computeIfAbsent(lock.owner, owner -> new Held());
     own.ranges.set(lock.range.first(), lock.range.last(), lock.range.exclusive());
-    own.handles.add(lock.handle);
+    boolean newHandle = own.handles.add(lock.handle);
     own.pid = lock.pid;
-    rewrite(lock.owner, own);
+    rewrite(
+        lock.owner,
+        own,
+        newHandle ? 0 : lock.range.first(),
+        newHandle ? Long.MAX_VALUE : lock.range.last());
   }
 
   public synchronized void releasing(Owner owner, long first, long last) {
     Held own = held.get(owner);
     if (own != null) {
       own.ranges.clear(first, last);
-      rewrite(owner, own);
+      rewrite(owner, own, first, last);
       if (own.ranges.isEmpty()) {
         held.remove(owner);
       }
     }
   }
 
-  /** New records come before old ones go, so no byte that stays locked is ever without one. */
-  private void rewrite(Owner owner, Held own) {
-    Map<Lock, Integer> slots = new HashMap<>();
-    for (long handle : own.handles) {
-      for (LockRanges.Range range : own.ranges.all()) {
+  /**
+   * Brings the records of these bytes and of their neighbours up to date. New records come before
+   * old ones go, so no byte that stays locked is ever without one.
+   */
+  private void rewrite(Owner owner, Held own, long first, long last) {
+    Long below = own.slots.lowerKey(first);
+    long from = below == null ? first : below;
+    long to = last == Long.MAX_VALUE ? last : last + 1;
+    Map<Long, Map<Lock, Integer>> slots = own.slots.subMap(from, true, to, true);
+    Map<Lock, Integer> outdated = new HashMap<>();
+    slots.values().forEach(outdated::putAll);
+    slots.clear();
+    for (LockRanges.Range range : own.ranges.startingIn(from, to)) {
+      Map<Lock, Integer> records = new HashMap<>();
+      for (long handle : own.handles) {
         Lock lock = new Lock(handle, owner, range, own.pid);
-        Integer slot = own.slots.get(lock);
-        slots.put(lock, slot != null ? slot : write(lock));
+        Integer slot = outdated.remove(lock);
+        records.put(lock, slot != null ? slot : write(lock));
       }
+      slots.put(range.first(), records);
     }
-    own.slots.forEach(
-        (lock, slot) -> {
-          if (!slots.containsKey(lock)) {
-            table.remove(slot);
-          }
-        });
-    own.slots = slots;
+    outdated.values().forEach(table::remove);
   }
 }

@@ -1,0 +1,35 @@
+package io.regionfs.restart;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.model.InodeId;
+import io.regionfs.model.LockRanges;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class LockRecordsTest {
+  @Test
+  void theRecordsAreTheHeldRangesAfterEachChange() {
+    Random random = new Random(37);
+    LockRecords.Owner owner = new LockRecords.Owner(new InodeId(5), 1, false);
+    LockRanges held = new LockRanges();
+    try (RecordTable table = RecordTable.inMemory()) {
+      LockRecords records = new LockRecords(table);
+      for (int i = 0; i < 2_000; i++) {
+        long first = random.nextInt(40);
+        long last = random.nextInt(30) == 0 ? Long.MAX_VALUE : first + random.nextInt(5);
+        if (random.nextInt(3) == 0) {
+          held.clear(first, last);
+          records.releasing(owner, first, last);
+        } else {
+          LockRanges.Range range = new LockRanges.Range(first, last, random.nextBoolean());
+          held.set(first, last, range.exclusive());
+          records.taken(new LockRecords.Lock(7, owner, range, 100));
+        }
+        assertThat(
+                new LockRecords(table).inherited().stream().map(LockRecords.Lock::range).toList())
+            .containsExactlyInAnyOrderElementsOf(held.all());
+      }
+    }
+  }
+}
