@@ -148,7 +148,7 @@ final class Succession {
               + inherited.earlyEnds()
               + " processes in a row have ended within "
               + SETTLED.toSeconds()
-              + " s");
+              + " s, or before they had answered the requests in progress");
     }
     if (!planned) {
       LOG.warn("The last process has ended unexpectedly: this one takes over its mount");

@@ -100,9 +100,17 @@ final class Dispatcher implements AutoCloseable {
     int opcode = in.opcode();
     out.begin(in.unique());
     RequestProgress.Change change = ResentRequests.changeOf(in);
+    boolean suspect = in.isResent() && opcode != Opcode.SETLKW; // which may wait for ever
+    if (suspect) {
+      records.beginResent();
+    }
     try (RequestRecords.Progress progress =
         change == null ? null : records.requests().begin(in.number(), change)) {
       serve(opcode, in, out, progress);
+    } finally {
+      if (suspect) {
+        records.endResent();
+      }
     }
   }
 

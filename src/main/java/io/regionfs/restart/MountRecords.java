@@ -1,5 +1,6 @@
 package io.regionfs.restart;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.restart.RecordTable.Header;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,6 +22,13 @@ public final class MountRecords implements AutoCloseable {
   private static final int SPINS = 4;
 
   private final RecordTable table;
+
+  @GuardedBy("this")
+  private int resent;
+
+  @GuardedBy("this")
+  private boolean settling;
+
   private final boolean inherited;
   private final HandleRecords handles;
   private final LockRecords locks;
@@ -191,9 +199,24 @@ public final class MountRecords implements AutoCloseable {
     return Math.max(0, table.get(Header.EARLY_ENDS) - 1);
   }
 
-  /** This process has served the mount for a while. */
-  public void settled() {
-    table.set(Header.EARLY_ENDS, 0);
+  /** A request begins that an earlier process has not answered. It may be what ended that one. */
+  public synchronized void beginResent() {
+    resent++;
+  }
+
+  public synchronized void endResent() {
+    resent--;
+    if (settling) {
+      settled();
+    }
+  }
+
+  /** This process has served the mount for a while. That counts once no resent request is left. */
+  public synchronized void settled() {
+    settling = resent > 0;
+    if (!settling) {
+      table.set(Header.EARLY_ENDS, 0);
+    }
   }
 
   @Override

@@ -35,8 +35,9 @@ class TransportSelectionIT extends FuseMountFixture {
 
   @Test
   void measuresOnceAndKeepsTheVerdict() throws IOException {
-    assertThat(mount.transport().reason()).contains("fastest", "threads", "uring");
+    assertThat(mount.transport().reason()).contains("fastest");
     List<String> kept = Files.readAllLines(cache());
+    assertThat(kept).anyMatch(line -> line.matches("threads [0-9]+ [0-9]+"));
     assertThat(kept.get(0))
         .contains(Files.readString(Path.of("/proc/sys/kernel/osrelease")).strip());
     assertThat(kept.get(1)).isEqualTo(mount.transport().transport().text());

@@ -49,6 +49,20 @@ class MountRecordsTest {
   }
 
   @Test
+  void aCrashDuringAResentRequestCountsHoweverLateItComes() throws IOException {
+    crash();
+    records.beginResent();
+    records.settled();
+    crash();
+    assertThat(records.earlyEnds()).isEqualTo(1);
+    records.beginResent();
+    records.settled();
+    records.endResent();
+    crash();
+    assertThat(records.earlyEnds()).isZero();
+  }
+
+  @Test
   void aLockThatIsBeingReleasedIsNotInherited() throws IOException {
     LockRecords.Owner owner = new LockRecords.Owner(FILE, 3, false);
     records.locks().taken(new LockRecords.Lock(1, owner, new LockRanges.Range(0, 9, true), 5));
