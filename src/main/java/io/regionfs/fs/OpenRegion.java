@@ -378,8 +378,9 @@ final class OpenRegion {
   }
 
   private boolean mayPassThrough(boolean write) {
-    return sealed != null
-        ? policy.allowsSealed()
+    Attributes known = sealed;
+    return known != null
+        ? policy.allowsSealed(known)
         : policy.allows(layout.home(), write, regions.hasRoomToGrow());
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import io.regionfs.model.Attributes;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Descriptors;
 import java.util.concurrent.TimeUnit;
@@ -21,6 +22,11 @@ final class PassthroughPolicy {
   private static final int FILES_PER_COUNT = 32;
 
   private static final long WARNING_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(10);
+
+  /**
+   * Such files of a cache are read again sooner from the page cache than they are passed through.
+   */
+  private static final long PAGE_CACHED_BYTES = 256 << 10;
 
   private final NodeId self;
   private final boolean wanted;
@@ -72,8 +78,8 @@ final class PassthroughPolicy {
   }
 
   /** A sealed file may have a cached replica here, whatever its home is. */
-  boolean allowsSealed() {
-    return wanted && usable;
+  boolean allowsSealed(Attributes file) {
+    return wanted && usable && !(file.hasOrigin() && file.size() <= PAGE_CACHED_BYTES);
   }
 
   /**
