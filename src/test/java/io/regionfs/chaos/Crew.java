@@ -14,8 +14,8 @@ final class Crew {
   /** After everything has healed. */
   static final Duration ANSWER = Duration.ofSeconds(10);
 
-  /** Between two calls of a program. */
-  private static final double MOST_SECONDS = 0.4;
+  /** Between two calls of a program. All programs together must leave two processors some time. */
+  private static final double MOST_SECONDS = 1.2;
 
   private final Cluster cluster;
   private final Commands commands;
