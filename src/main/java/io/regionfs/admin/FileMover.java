@@ -3,7 +3,6 @@ package io.regionfs.admin;
 import io.regionfs.admin.MoveOutcome.Failure;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
-import io.regionfs.posix.Processes;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -18,13 +17,10 @@ public final class FileMover {
 
   private static final long LEAST_PAUSE_MILLIS = 2;
   private static final long LONGEST_PAUSE_MILLIS = 200;
-  private static final long SHOWN_MILLIS = 500;
 
   private final ControlClient node;
-  private final PrintWriter err;
-  private final boolean shows = Processes.isErrorTerminal();
+  private final ProgressLine progressLine;
   private final List<Move> moves = new ArrayList<>();
-  private long shownAt = System.nanoTime();
   private final List<Failure> failures = new ArrayList<>();
   private long finishedAt = System.nanoTime();
   private long files;
@@ -71,7 +67,7 @@ public final class FileMover {
    */
   public FileMover(ControlClient node, PrintWriter err) {
     this.node = node;
-    this.err = err;
+    this.progressLine = new ProgressLine(err);
   }
 
   /**
@@ -107,10 +103,7 @@ public final class FileMover {
     while (!moves.isEmpty()) {
       step();
     }
-    if (shows) {
-      err.print("\r\033[K");
-      err.flush();
-    }
+    progressLine.close();
     return new MoveOutcome(files, bytes, partlyMoved, copiesLeft, List.copyOf(failures));
   }
 
@@ -169,11 +162,10 @@ public final class FileMover {
   }
 
   private void show() {
-    if (shows && System.nanoTime() - shownAt > TimeUnit.MILLISECONDS.toNanos(SHOWN_MILLIS)) {
-      shownAt = System.nanoTime();
-      long copied = bytes + moves.stream().mapToLong(move -> move.copied).sum();
-      err.print("\r\033[K" + Counts.files(files) + " moved, " + Sizes.format(copied));
-      err.flush();
-    }
+    progressLine.show(
+        () -> {
+          long copied = bytes + moves.stream().mapToLong(move -> move.copied).sum();
+          return Counts.files(files) + " moved, " + Sizes.format(copied);
+        });
   }
 }

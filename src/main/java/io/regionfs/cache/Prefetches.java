@@ -10,6 +10,7 @@ import io.regionfs.proto.CacheOutcome;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.Prefetch;
 import io.regionfs.store.CachedReplica;
+import io.regionfs.threads.DaemonThreads;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -36,7 +37,7 @@ final class Prefetches implements AutoCloseable {
 
   private final Metadata metadata;
   private final SealedFiles files;
-  private final ExecutorService threads = FetchThreads.pool(THREADS, "cache-prefetch");
+  private final ExecutorService threads = DaemonThreads.pool(THREADS, "cache-prefetch");
   private final Map<Key, Task> tasks = new ConcurrentHashMap<>();
 
   private record Key(long ticket, InodeId inode) {}

@@ -61,7 +61,7 @@ final class ReplicaAudit implements AutoCloseable {
   private final Departures departures;
   private final Restores restores;
   private final AtomicBoolean urgent = new AtomicBoolean();
-  private final ExecutorService workers = FetchThreads.pool(THREADS, "cache-restore");
+  private final ExecutorService workers = DaemonThreads.pool(THREADS, "cache-restore");
 
   /** One watches the hosts, also while the other is in a long round. */
   private final ScheduledExecutorService timers =

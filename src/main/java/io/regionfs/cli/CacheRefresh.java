@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.ProgressLine;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import java.io.PrintWriter;

@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.ProgressLine;
 import io.regionfs.admin.ReplicaMessages;
 import io.regionfs.admin.ReplicaRun;
 import io.regionfs.daemon.state.RunningMounts;

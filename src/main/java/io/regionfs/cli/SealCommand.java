@@ -1,6 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ProgressLine;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Counts;

@@ -3,7 +3,6 @@ package io.regionfs.data;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.Memory;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -51,22 +50,13 @@ final class BackupReads {
     if (held == Region.NO_LEASE || length > staging.capacity()) {
       return false;
     }
-    int[] count = {0};
+    int count;
     try {
       Region replicas = replicasUnder(held);
       if (replicas == null) {
         return false;
       }
-      replicas.read(
-          offset,
-          length,
-          staging,
-          (address, bytes) -> {
-            if (address != staging.address()) {
-              Memory.copy(address, staging.address(), bytes);
-            }
-            count[0] = bytes;
-          });
+      count = ReadSink.readInto(replicas, offset, length, staging);
     } catch (PartFailure e) {
       return failed(held, e.failure());
     } catch (FsException e) {
@@ -75,7 +65,7 @@ final class BackupReads {
     if (lease.getAsLong() != held) {
       return false;
     }
-    sink.accept(staging.address(), count[0]);
+    sink.accept(staging.address(), count);
     return true;
   }
 

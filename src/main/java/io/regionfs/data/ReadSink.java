@@ -14,6 +14,22 @@ public interface ReadSink {
    */
   void accept(long address, int length);
 
+  /** Reads to the start of the buffer, and returns the number of bytes. */
+  static int readInto(Region source, long offset, int length, TransferBuffer buffer) {
+    int[] read = {0};
+    source.read(
+        offset,
+        length,
+        buffer,
+        (address, count) -> {
+          if (address != buffer.address()) {
+            Memory.copy(address, buffer.address(), count);
+          }
+          read[0] = count;
+        });
+    return read[0];
+  }
+
   /** Leaves the bytes at the start of the buffer. EIO if they are fewer than expected. */
   static ReadSink into(TransferBuffer buffer, int expected) {
     return (address, length) -> {

@@ -73,26 +73,10 @@ public final class RegionCopy {
   }
 
   private int copyPiece(long from, long to, int length) {
-    int read = read(from, length);
+    int read = ReadSink.readInto(source, from, length, buffer);
     // Not inside the sink: the source may hold its lock while it calls the sink.
     target.write(to, buffer, 0, read);
     return read;
-  }
-
-  /** Reads into the buffer, and returns the number of bytes. */
-  private int read(long from, int length) {
-    int[] read = {0};
-    source.read(
-        from,
-        length,
-        buffer,
-        (address, count) -> {
-          if (address != buffer.address()) {
-            Memory.copy(address, buffer.address(), count);
-          }
-          read[0] = count;
-        });
-    return read[0];
   }
 
   /**

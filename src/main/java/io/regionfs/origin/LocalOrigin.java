@@ -16,9 +16,7 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -43,8 +41,8 @@ final class LocalOrigin implements AutoCloseable {
 
   private final CacheTree tree;
   private final OriginIdentity identity;
-  private final ThreadPoolExecutor calls = threads("origin-read");
-  private final ThreadPoolExecutor imports = threads("origin-import");
+  private final ThreadPoolExecutor calls = DaemonThreads.pool(THREADS, "origin-read");
+  private final ThreadPoolExecutor imports = DaemonThreads.pool(THREADS, "origin-import");
   private final Set<InodeId> takenOver = ConcurrentHashMap.newKeySet();
   private final LongAdder loadedBytes = new LongAdder();
   private volatile long checkedUntil = System.nanoTime();
@@ -58,19 +56,6 @@ final class LocalOrigin implements AutoCloseable {
   LocalOrigin(CacheTree tree, OriginIdentity identity) {
     this.tree = tree;
     this.identity = identity;
-  }
-
-  private static ThreadPoolExecutor threads(String name) {
-    ThreadPoolExecutor threads =
-        new ThreadPoolExecutor(
-            THREADS,
-            THREADS,
-            10,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(),
-            DaemonThreads.numbered(name));
-    threads.allowCoreThreadTimeOut(true);
-    return threads;
   }
 
   /** Runs a task that may block on the origin. */

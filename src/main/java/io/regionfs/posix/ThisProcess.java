@@ -1,7 +1,6 @@
 package io.regionfs.posix;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,22 +26,17 @@ public final class ThisProcess {
     List<String> variables =
         environment.entrySet().stream().map(one -> one.getKey() + "=" + one.getValue()).toList();
     Descriptors.closeOthersOnExec();
-    LibC.INSTANCE.syscall(EXECVE, string(program), strings(arguments), strings(variables), 0, 0, 0);
+    LibC.INSTANCE.syscall(
+        EXECVE, Memory.allocateText(program), strings(arguments), strings(variables), 0, 0, 0);
   }
 
   private static long strings(List<String> texts) {
     long array = Memory.allocate((texts.size() + 1L) * Long.BYTES);
     for (int i = 0; i <= texts.size(); i++) {
-      Memory.putLong(array + (long) i * Long.BYTES, i < texts.size() ? string(texts.get(i)) : 0);
+      Memory.putLong(
+          array + (long) i * Long.BYTES, i < texts.size() ? Memory.allocateText(texts.get(i)) : 0);
     }
     return array;
-  }
-
-  private static long string(String text) {
-    byte[] bytes = (text + "\0").getBytes(StandardCharsets.UTF_8);
-    long address = Memory.allocate(bytes.length);
-    Memory.put(address, bytes, 0, bytes.length);
-    return address;
   }
 
   /** For how long this process has run at least, with the launcher that it was before. */

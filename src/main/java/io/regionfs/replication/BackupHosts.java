@@ -1,5 +1,6 @@
 package io.regionfs.replication;
 
+import io.regionfs.data.IdleBuffers;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.InodeId;
@@ -10,8 +11,6 @@ import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -40,12 +39,13 @@ final class BackupHosts implements AutoCloseable {
 
   private final Set<NodeId> used = ConcurrentHashMap.newKeySet();
 
-  private final Deque<TransferBuffer> idle = new ArrayDeque<>();
-  private boolean closed;
+  private final IdleBuffers buffers;
 
+  @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
   BackupHosts(RemoteRegions others, FileHomes homes) {
     this.others = others;
     this.homes = homes;
+    this.buffers = new IdleBuffers(() -> others.newBuffer(BUFFER_BYTES), MOST_IDLE_BUFFERS);
   }
 
   FileHomes homes() {
@@ -162,43 +162,13 @@ final class BackupHosts implements AutoCloseable {
 
   /** Lends a buffer of {@link #BUFFER_BYTES}. */
   void withBuffer(Consumer<TransferBuffer> use) {
-    TransferBuffer buffer = take();
-    try {
-      use.accept(buffer);
-    } finally {
-      giveBack(buffer);
-    }
-  }
-
-  @SuppressWarnings("MustBeClosedChecker") // closed by giveBack() or close()
-  private TransferBuffer take() {
-    synchronized (idle) {
-      TransferBuffer found = idle.poll();
-      if (found != null) {
-        return found;
-      }
-    }
-    return others.newBuffer(BUFFER_BYTES);
-  }
-
-  private void giveBack(TransferBuffer buffer) {
-    synchronized (idle) {
-      if (!closed && idle.size() < MOST_IDLE_BUFFERS) {
-        idle.push(buffer);
-        return;
-      }
-    }
-    buffer.close();
+    buffers.lend(use);
   }
 
   @Override
   public void close() {
     drops.shutdown();
     allocations.shutdownNow();
-    synchronized (idle) {
-      closed = true;
-      idle.forEach(TransferBuffer::close);
-      idle.clear();
-    }
+    buffers.close();
   }
 }

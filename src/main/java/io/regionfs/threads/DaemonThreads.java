@@ -1,6 +1,9 @@
 package io.regionfs.threads;
 
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Makes daemon threads: they end with the process and do not keep it alive. */
@@ -40,5 +43,16 @@ public final class DaemonThreads {
   public static ThreadFactory numbered(String name) {
     AtomicInteger made = new AtomicInteger();
     return task -> create(task, name + "-" + made.incrementAndGet());
+  }
+
+  /**
+   * At most so many {@link #numbered} threads, which end when they are idle. Further tasks wait.
+   */
+  public static ThreadPoolExecutor pool(int threads, String name) {
+    ThreadPoolExecutor pool =
+        new ThreadPoolExecutor(
+            threads, threads, 10, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), numbered(name));
+    pool.allowCoreThreadTimeOut(true);
+    return pool;
   }
 }

@@ -113,22 +113,12 @@ public final class InodePages {
     // The kernel does not have these pages now, so their old twins are useless. Without these
     // twins, a thread that drops pages with twins never waits for this read.
     forgetRange(offset, offset + length);
-    int[] read = {0};
-    region.read(
-        offset,
-        length,
-        staging,
-        (address, count) -> {
-          // The twin must be exactly what the kernel gets, but a region's own memory may change
-          // meanwhile. So both get the bytes of the staging buffer.
-          if (address != staging.address()) {
-            Memory.copy(address, staging.address(), count);
-          }
-          read[0] = count;
-        });
+    // The twin must be exactly what the kernel gets, but a region's own memory may change
+    // meanwhile. So both get the bytes of the staging buffer.
+    int read = ReadSink.readInto(region, offset, length, staging);
     // Not in the sink: the region may be locked there, and this waits for twin memory.
-    remember(now, offset, length, staging.address(), read[0]);
-    sink.accept(staging.address(), read[0]);
+    remember(now, offset, length, staging.address(), read);
+    sink.accept(staging.address(), read);
   }
 
   /**

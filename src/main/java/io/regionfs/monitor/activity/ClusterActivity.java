@@ -23,7 +23,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -67,15 +66,7 @@ public final class ClusterActivity implements AutoCloseable {
   public ClusterActivity(RpcTransport transport, Map<NodeId, RpcHandler> local) {
     this.local = local;
     this.transport = transport;
-    threads =
-        new ThreadPoolExecutor(
-            THREADS,
-            THREADS,
-            10,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(),
-            DaemonThreads.numbered("activity-ask"));
-    threads.allowCoreThreadTimeOut(true);
+    threads = DaemonThreads.pool(THREADS, "activity-ask");
   }
 
   /** Asks the living ones of these nodes, all at once. Keeps their order. */

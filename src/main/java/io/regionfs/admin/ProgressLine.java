@@ -1,4 +1,4 @@
-package io.regionfs.cli;
+package io.regionfs.admin;
 
 import io.regionfs.posix.Processes;
 import java.io.PrintWriter;
@@ -6,7 +6,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /** A line on a terminal that says how far long work is. Elsewhere it prints nothing. */
-final class ProgressLine implements AutoCloseable {
+public final class ProgressLine implements AutoCloseable {
   private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
   private static final String CLEAR = "\r\033[K";
 
@@ -14,11 +14,11 @@ final class ProgressLine implements AutoCloseable {
   private final boolean shows = Processes.isErrorTerminal();
   private long shownAt = System.nanoTime();
 
-  ProgressLine(PrintWriter err) {
+  public ProgressLine(PrintWriter err) {
     this.err = err;
   }
 
-  void show(Supplier<String> text) {
+  public void show(Supplier<String> text) {
     if (shows && System.nanoTime() - shownAt > PAUSE_NANOS) {
       shownAt = System.nanoTime();
       err.print(CLEAR + text.get());
@@ -27,7 +27,7 @@ final class ProgressLine implements AutoCloseable {
   }
 
   /** Prints a line that stays, also where there is no terminal. */
-  void note(String text) {
+  public void note(String text) {
     err.println((shows ? CLEAR : "") + text);
     err.flush();
   }
