@@ -62,7 +62,7 @@ final class Dispatcher implements AutoCloseable {
     this.records = records;
     this.fileSystem = fileSystem;
     this.rootSquash = squashRoot ? new RootSquash(fileSystem, caches::isRefreshing) : null;
-    this.retries = new EstaleRetries(fileSystem);
+    this.retries = new EstaleRetries(fileSystem, new RepeatedCalls(SystemCall::of));
     this.walks = new PathWalks(caches, retries);
     EntryReplies entries = new EntryReplies(fileSystem, caches);
     ListingThreads listers = new ListingThreads(caches::now);

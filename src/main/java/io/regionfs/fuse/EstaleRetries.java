@@ -16,7 +16,6 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLongArray;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +42,7 @@ final class EstaleRetries {
   private static final int DIRECTORIES = 4_096;
 
   private final FileSystem fileSystem;
+  private final RepeatedCalls calls;
 
   /** By thread. The most recent one is the last. */
   @GuardedBy("this")
@@ -65,6 +65,7 @@ final class EstaleRetries {
    * A thread that got ESTALE and may be resolving its path again.
    *
    * @param opcode of the request that was refused
+   * @param end after it, the retry lasts only while the thread is known to repeat its call
    * @param done whether the thread has since finished a request with this opcode
    * @param found the attributes that the thread has looked up last since then
    * @param target the target of {@code found}, if it is a symbolic link
@@ -85,12 +86,23 @@ final class EstaleRetries {
     }
   }
 
-  EstaleRetries(FileSystem fileSystem) {
+  EstaleRetries(FileSystem fileSystem, RepeatedCalls calls) {
+    this.calls = calls;
     this.fileSystem = fileSystem;
   }
 
   /** The error that the kernel gets for a request that was refused. */
   FsException explained(Request in, int opcode, FsException refusal) {
+    FsException told = told(in, opcode, refusal);
+    if (told.errno() == Errno.ESTALE) {
+      calls.begin(in.thread());
+    } else {
+      calls.answered(in.thread(), opcode);
+    }
+    return told;
+  }
+
+  private FsException told(Request in, int opcode, FsException refusal) {
     if (refusal.errno() == Errno.ESTALE && opcode == Opcode.CREATE) {
       Retry prepared = current(in.thread());
       if (prepared == null || prepared.reserved == null) {
@@ -115,6 +127,7 @@ final class EstaleRetries {
    * is ESTALE again.
    */
   void done(int thread, int opcode) {
+    calls.answered(thread, opcode);
     Retry retry = current(thread);
     // The retry of a CREATE ends with OPEN if it has found the file.
     if (retry != null
@@ -126,39 +139,14 @@ final class EstaleRetries {
     }
   }
 
-  /** Whether the kernel would repeat the thread's call: it has not done so lately. */
+  /** Whether the kernel would repeat the thread's call after ESTALE. */
   boolean mayRestart(int thread) {
-    Retry retry = current(thread);
-    return retry == null || retry.done;
+    return !calls.isRepeating(thread);
   }
 
   /** The thread gets ESTALE before its call has reached the request that it is made for. */
   void restarts(int thread) {
     begin(thread, Opcode.CREATE);
-  }
-
-  /**
-   * Runs a step of a request before its answer is sent. The time that it waits does not count
-   * against the thread's retry, which would else be mistaken for a new call and get ESTALE again.
-   */
-  <T> T waiting(int thread, Supplier<T> step) {
-    Retry before = current(thread);
-    if (before == null || before.done) {
-      return step.get();
-    }
-    long began = System.nanoTime();
-    try {
-      return step.get();
-    } finally {
-      extend(thread, before, before.end + System.nanoTime() - began);
-    }
-  }
-
-  private synchronized void extend(int thread, Retry before, long end) {
-    Retry now = retries.getOrDefault(thread, before);
-    if (now.end - end < 0) {
-      put(thread, new Retry(now.opcode, end, now.done, now.found, now.target, now.reserved));
-    }
   }
 
   /** Whether an inode of the request is gone, and not only a name. */
@@ -218,15 +206,18 @@ final class EstaleRetries {
     if (!any) {
       return null;
     }
+    Retry retry;
+    long now = System.nanoTime();
     synchronized (this) {
-      long now = System.nanoTime();
-      if (lastEnd - now < 0) {
+      if (now - lastEnd > RepeatedCalls.LONGEST.toNanos()) {
         any = false;
         retries.clear();
       }
-      Retry retry = retries.get(thread);
-      return retry == null || retry.end - now < 0 ? null : retry;
+      retry = retries.get(thread);
     }
+    return retry != null && (retry.end - now > 0 || (!retry.done && calls.isRepeating(thread)))
+        ? retry
+        : null;
   }
 
   /** The attributes of a name in the directory that the request is about. */
@@ -234,7 +225,7 @@ final class EstaleRetries {
     Retry retry = current(in.thread());
     return retry == null
         ? fileSystem.lookup(in.node(), name)
-        : waiting(in.thread(), () -> lookupToUse(in.thread(), retry, in.node(), name));
+        : lookupToUse(in.thread(), retry, in.node(), name);
   }
 
   /** For a LOOKUP of a name that is absent: the file that was {@link #reserve}d, or null. */
@@ -285,6 +276,7 @@ final class EstaleRetries {
   }
 
   private Attributes lookupToUse(int thread, Retry retry, InodeId directory, Name name) {
+    long end = System.nanoTime() + RETRY_NANOS;
     while (true) {
       Attributes found = fileSystem.lookup(directory, name);
       try {
@@ -300,7 +292,7 @@ final class EstaleRetries {
         return found;
       } catch (FsException e) {
         // The inode is gone already. The name may have another inode now.
-        if (e.errno() != Errno.ENOENT || retry.end - System.nanoTime() < 0) {
+        if (e.errno() != Errno.ENOENT || end - System.nanoTime() < 0) {
           return found;
         }
       }
@@ -310,7 +302,7 @@ final class EstaleRetries {
   /** The attributes of the inode that the request is about. */
   Attributes attributes(Request in) {
     try {
-      Attributes attributes = waiting(in.thread(), () -> fileSystem.attributes(in.node()));
+      Attributes attributes = fileSystem.attributes(in.node());
       if (attributes.type() == FileType.DIRECTORY) {
         directories.lazySet(slot(in.node()), in.node().value());
       }

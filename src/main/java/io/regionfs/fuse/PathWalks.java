@@ -8,11 +8,9 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Architecture;
-import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -56,12 +54,7 @@ final class PathWalks {
           Architecture.choose(257, 56),
           437);
 
-  /**
-   * No names of the directory are cached for as long, so a later call cannot be mistaken for it.
-   */
-  private static final long RESTART_NANOS = Duration.ofSeconds(1).toNanos();
-
-  /** A call that got ESTALE, and has not entered the directory again. So it holds no lock. */
+  /** A call that got ESTALE, and has not entered the directory again. */
   private record Restart(InodeId directory, long end) {}
 
   /** By thread. */
@@ -112,23 +105,19 @@ final class PathWalks {
     int thread = in.thread();
     InodeId directory = in.node();
     Restart restart = restarts.isEmpty() ? null : restarts.get(thread);
-    boolean restarting = restart != null && restart.end - System.nanoTime() > 0;
-    if (restart != null && (!restarting || restart.directory.equals(directory))) {
+    if (restart != null && restart.directory.equals(directory)) {
       restarts.remove(thread);
-      if (restarting) {
-        waiting(thread, () -> caches.drainNames(directory));
+      if (!retries.mayRestart(thread)) {
+        caches.drainNames(directory);
       }
     }
-    boolean again = restart != null && restarting && restart.directory.equals(directory);
-    boolean mayReopen = retries.mayRestart(thread); // now, because the answer ages during a wait
     try {
-      BooleanSupplier restartable = () -> !again && isRestartable(thread, mayReopen);
-      waiting(thread, () -> caches.checkNames(directory, restartable));
+      caches.checkNames(directory, () -> isRestartable(thread));
     } catch (FsException e) {
       if (e.errno() == Errno.ESTALE) {
         long now = System.nanoTime();
         restarts.values().removeIf(old -> old.end - now < 0);
-        restarts.put(thread, new Restart(directory, now + RESTART_NANOS));
+        restarts.put(thread, new Restart(directory, now + RepeatedCalls.LONGEST.toNanos()));
         if (OPENS.contains(SystemCall.of(thread).number())) {
           retries.restarts(thread);
         }
@@ -137,18 +126,8 @@ final class PathWalks {
     }
   }
 
-  private void waiting(int thread, Runnable step) {
-    boolean unused =
-        retries.waiting(
-            thread,
-            () -> {
-              step.run();
-              return true;
-            });
-  }
-
-  private static boolean isRestartable(int thread, boolean mayReopen) {
+  private boolean isRestartable(int thread) {
     long call = SystemCall.of(thread).number();
-    return RESTARTABLE.contains(call) || (mayReopen && OPENS.contains(call));
+    return (RESTARTABLE.contains(call) || OPENS.contains(call)) && retries.mayRestart(thread);
   }
 }

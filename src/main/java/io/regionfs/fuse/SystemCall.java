@@ -81,6 +81,11 @@ record SystemCall(long number, long first, long second, long third) {
     return Long.parseUnsignedLong(word.substring("0x".length()), 16);
   }
 
+  /** Whether both calls are known, and are not the same. */
+  boolean differsFrom(SystemCall other) {
+    return number >= 0 && other.number >= 0 && !equals(other);
+  }
+
   /** Whether the call is write(2) or one of its variants. */
   static boolean isWrite(long number) {
     return number == Architecture.choose(1, 64)

@@ -15,6 +15,7 @@ final class ChangingNames extends Work<Void> {
   private static final int WORKERS_OF_HOST = 2;
   private static final int NAMES = 8;
   private static final int MOST_STEPS = 400;
+  private static final int STEPS_AFTER_FAULT = 60;
   private static final int PAUSE_MILLIS = 200;
 
   private final long seed;
@@ -45,9 +46,14 @@ final class ChangingNames extends Work<Void> {
   }
 
   @Override
+  void look() throws InterruptedException {
+    int enough = Math.min(history.size() + STEPS_AFTER_FAULT, MOST_STEPS);
+    Shell.await("names are changed", () -> history.size() >= enough);
+  }
+
+  @Override
   void check() throws Exception {
     assertThat(results()).hasSize(WORKERS_OF_HOST * cluster.hosts());
-    assertThat(history.size()).isGreaterThan(200);
     assertThat(history.violations()).as("seed %s", seed).isEmpty();
   }
 }

@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.posix.Processes;
+import io.regionfs.testing.TimedOut;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -60,6 +61,16 @@ final class SshHosts implements AutoCloseable {
         "bash",
         shared,
         Shell.TOP.resolve("scripts"));
+  }
+
+  /** Waits until RegionFS has left nothing on any host. */
+  void awaitNoTraces() throws InterruptedException {
+    try {
+      Shell.await("nothing is left", () -> traces().isEmpty());
+    } catch (TimedOut e) {
+      System.out.println(traces());
+      throw e;
+    }
   }
 
   /** What RegionFS has left on any host. */

@@ -122,7 +122,7 @@ class UpIT {
           kill -KILL $!; cat log"""
               .formatted(Shell.jar());
       assertThat(hosts.on("login", run).out()).contains("is up on 2 hosts", "guest\n");
-      Shell.await("nothing is left", () -> hosts.traces().isEmpty());
+      hosts.awaitNoTraces();
     }
   }
 
@@ -154,7 +154,7 @@ class UpIT {
               .out();
       assertThat(log).startsWith("1\n").contains("exit code 7\n", "\n/mnt/r is up on 2 hosts");
       assertThat(hosts.shared.resolve("out/gpu02")).hasContent("C");
-      Shell.await("nothing is left", () -> hosts.traces().isEmpty());
+      hosts.awaitNoTraces();
     }
   }
 }

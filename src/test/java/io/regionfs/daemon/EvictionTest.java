@@ -236,11 +236,15 @@ class EvictionTest {
   }
 
   @Test
-  void directoriesThatWereDelegatedAreRecalled() {
+  void directoriesThatWereDelegatedAreRecalled() throws InterruptedException {
     InodeId later = directory(InodeId.ROOT, "later");
     InodeId below = directory(later, "below");
     List<ModelFile> old = writeMany(alpha, below, FILES_PER_HOST / 2);
     set(later, "evict", "lru");
+    cluster.eventually(
+        () ->
+            assertThat(cluster.metadata().evictingDirectories())
+                .anyMatch(counts -> counts.getFiles() == old.size()));
 
     var unused = writeMany(alpha, below, 4 * FILES_PER_HOST);
 

@@ -15,7 +15,6 @@ import io.regionfs.model.Name;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -39,7 +38,9 @@ class EstaleRetriesTest {
           kept.add(file);
         }
       };
-  private final EstaleRetries retries = new EstaleRetries(fileSystem);
+  private SystemCall call = new SystemCall(257, 0, 0x1000, 0);
+  private final EstaleRetries retries =
+      new EstaleRetries(fileSystem, new RepeatedCalls(thread -> call));
   private final AnonymousBuffer buffer = new AnonymousBuffer(FuseLimits.BUFFER_BYTES);
   private final Request request = new Request(buffer);
 
@@ -90,18 +91,29 @@ class EstaleRetriesTest {
   }
 
   @Test
-  void aRetryOutlastsALongWaitInTheNode() {
-    retries.restarts(RequestBuilder.PID);
-    boolean unused =
-        retries.waiting(
-            RequestBuilder.PID,
-            () -> {
-              while (!retries.mayRestart(RequestBuilder.PID)) {
-                LockSupport.parkNanos(50_000_000);
-              }
-              return true;
-            });
+  void aCallIsRepeatedOnceHoweverLongItWaits() throws InterruptedException {
+    InodeId file = file();
+    assertThat(retries.mayRestart(RequestBuilder.PID)).isTrue();
+    assertThat(told(14, 99)).isEqualTo(Errno.ESTALE);
+
+    Thread.sleep(1100);
+    retries.done(RequestBuilder.PID, 3);
+
     assertThat(retries.mayRestart(RequestBuilder.PID)).isFalse();
+    assertThat(retries.lookup(request(1, ROOT), F).inode()).isEqualTo(file);
+    assertThat(kept).containsExactly(file);
+    retries.done(RequestBuilder.PID, 14);
+    assertThat(retries.mayRestart(RequestBuilder.PID)).isTrue();
+  }
+
+  @Test
+  void anotherCallMayBeRepeatedAgain() {
+    assertThat(told(3, 99)).isEqualTo(Errno.ESTALE);
+
+    call = SystemCall.UNKNOWN;
+    assertThat(retries.mayRestart(RequestBuilder.PID)).isFalse();
+    call = new SystemCall(257, 0, 0x2000, 0);
+    assertThat(retries.mayRestart(RequestBuilder.PID)).isTrue();
   }
 
   @Test

@@ -253,8 +253,8 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   }
 
   /**
-   * For a call that starts again after ESTALE from {@link #checkNames}: returns when the directory
-   * has no suspect name that could stop the call a second time.
+   * For a call that starts again after ESTALE from {@link #checkNames}: drops the suspect names
+   * that could stop the call a second time, unless the directory is locked.
    */
   public void drainNames(InodeId directory) {
     nameInvalidator.drain(directory);

@@ -89,6 +89,10 @@ final class NameInvalidator implements AutoCloseable {
 
     volatile boolean inKernel;
 
+    boolean isBlocked() {
+      return inKernel && isStuckFor(BLOCKED);
+    }
+
     boolean isStuckFor(long nanos) {
       return System.nanoTime() - progressAt > nanos;
     }
@@ -138,7 +142,7 @@ final class NameInvalidator implements AutoCloseable {
     }
   }
 
-  /** Returns when no suspect name is left. The program that waits must hold no lock. */
+  /** Returns when no suspect name is left, or when the caller seems to hold the lock. */
   void drain(InodeId directory) {
     inFlight.incrementAndGet();
     try {
@@ -146,7 +150,10 @@ final class NameInvalidator implements AutoCloseable {
       List<Suspect> left = unchecked(directory, Set.of());
       for (; !left.isEmpty(); left = unchecked(directory, Set.of())) {
         if (left.stream().anyMatch(NameInvalidator::isDroppable)) {
-          boolean unused = await(start(directory));
+          Pass pass = start(directory);
+          if (!await(pass) && pass.isBlocked()) {
+            return;
+          }
         } else {
           LockSupport.parkNanos(this, STEP);
         }
@@ -207,11 +214,7 @@ final class NameInvalidator implements AutoCloseable {
       }
     }
     boolean unfinished = !suspects.stream().allMatch(suspect -> right.contains(suspect.entry()));
-    if (unfinished
-        && pass != null
-        && pass.inKernel
-        && pass.isStuckFor(BLOCKED)
-        && restartable.getAsBoolean()) {
+    if (unfinished && pass != null && pass.isBlocked() && restartable.getAsBoolean()) {
       throw new FsException(Errno.ESTALE, "names have changed while the directory is locked");
     }
   }

@@ -1,0 +1,69 @@
+package io.regionfs.fuse;
+
+import io.regionfs.fuse.protocol.Opcode;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntFunction;
+
+/**
+ * Knows which threads are in a system call that the kernel repeats after ESTALE. It does so once: a
+ * second ESTALE would reach the program.
+ *
+ * <p>Time does not show that such a call has ended, because it may wait long for the lock of a
+ * directory. It has ended when its last request is answered, or when the thread is in another call.
+ * In doubt a call counts as repeated. Safe for use by many threads.
+ */
+final class RepeatedCalls {
+  /** Threads that have ended are forgotten after this time. */
+  static final Duration LONGEST = Duration.ofSeconds(30);
+
+  private record Call(SystemCall call, long end) {
+    boolean isOver() {
+      return end - System.nanoTime() < 0;
+    }
+  }
+
+  private final IntFunction<SystemCall> callOfThread;
+  private final Map<Integer, Call> calls = new ConcurrentHashMap<>();
+
+  RepeatedCalls(IntFunction<SystemCall> callOfThread) {
+    this.callOfThread = callOfThread;
+  }
+
+  /** To be called before the thread gets ESTALE. */
+  void begin(int thread) {
+    calls.values().removeIf(Call::isOver);
+    calls.put(thread, new Call(callOfThread.apply(thread), System.nanoTime() + LONGEST.toNanos()));
+  }
+
+  /** For a thread that waits for an answer. */
+  boolean isRepeating(int thread) {
+    Call refused = calls.isEmpty() ? null : calls.get(thread);
+    if (refused == null) {
+      return false;
+    }
+    if (refused.isOver() || refused.call.differsFrom(callOfThread.apply(thread))) {
+      calls.remove(thread, refused);
+      return false;
+    }
+    return true;
+  }
+
+  /** A request of the thread has got another answer than ESTALE. */
+  void answered(int thread, int opcode) {
+    if (!calls.isEmpty() && endsCall(opcode)) {
+      calls.remove(thread);
+    }
+  }
+
+  private static boolean endsCall(int opcode) {
+    return switch (opcode) {
+      case Opcode.OPEN, Opcode.OPENDIR, Opcode.CREATE, Opcode.TMPFILE -> true;
+      case Opcode.MKNOD, Opcode.MKDIR, Opcode.SYMLINK, Opcode.LINK -> true;
+      case Opcode.UNLINK, Opcode.RMDIR, Opcode.RENAME, Opcode.RENAME2 -> true;
+      case Opcode.SETXATTR, Opcode.REMOVEXATTR -> true;
+      default -> false;
+    };
+  }
+}
