@@ -29,9 +29,18 @@ public final class PublicSockets {
     return DIRECTORY.resolve(mount.device() + "-" + ProcessHandle.current().pid());
   }
 
+  /** For root, when a node has been killed. It may have unmounted just before. */
+  public static void removeOf(long pid) throws IOException {
+    remove(sockets("*-" + pid));
+  }
+
   /** For root, when the mount's node has been killed. */
   public static void removeStale(MountTable.Mount mount) throws IOException {
-    for (Path stale : socketsOf(mount)) {
+    remove(socketsOf(mount));
+  }
+
+  private static void remove(List<Path> sockets) throws IOException {
+    for (Path stale : sockets) {
       Files.deleteIfExists(stale);
     }
   }
@@ -55,9 +64,12 @@ public final class PublicSockets {
   }
 
   private static List<Path> socketsOf(MountTable.Mount mount) throws IOException {
+    return sockets(mount.device() + "-*");
+  }
+
+  private static List<Path> sockets(String glob) throws IOException {
     List<Path> found = new ArrayList<>();
-    try (DirectoryStream<Path> sockets =
-        Files.newDirectoryStream(DIRECTORY, mount.device() + "-*")) {
+    try (DirectoryStream<Path> sockets = Files.newDirectoryStream(DIRECTORY, glob)) {
       sockets.forEach(found::add);
     } catch (NoSuchFileException e) {
       return List.of();

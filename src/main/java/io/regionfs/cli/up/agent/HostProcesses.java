@@ -164,7 +164,11 @@ final class HostProcesses {
     Path memory =
         Path.of(plan.member(host).orElseThrow().settings().memoryDirectory())
             .resolve(Directories.ofThisProcess().memory(work.node()).getFileName());
+    Optional<ProcessHandle> node = processOf(work.node());
     boolean ended = kill(memory);
+    if (node.isPresent() && Processes.ownUser() == 0) {
+      PublicSockets.removeOf(node.get().pid());
+    }
 
     Optional<RunningMounts.Entry> entry = running.at(mountPoint);
     boolean foreign = entry.isPresent() && entry().isEmpty() && entry.get().isRunning();
