@@ -127,6 +127,23 @@ class UpIT {
   }
 
   @Test
+  void aHostWhoseConnectionBreaksLeavesItsFilesToTheOthers() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      String run =
+          """
+          cat >command <<'END'
+          ssh gpu02 'echo kept >/mnt/r/file'
+          kill $(ps -o pid=,args= --ppid $PPID | awk '/ssh .*gpu02/ { print $1 }')
+          while ssh gpu02 'ls -d /tmp/regionfs-up-*' >/dev/null 2>&1; do sleep 0.5; done
+          ssh gpu01 cat /mnt/r/file
+          END
+          regionfs run /mnt/r --hosts gpu01,gpu02 --memory 32M -- sh command 2>&1""";
+      assertThat(hosts.on("login", run).succeeded().out()).contains("gpu02 leaves", "kept\n");
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
   void aJobHasItsFilesystemUntilItEnds() throws Exception {
     assumeThat(Path.of("/usr/sbin/slurmd")).as("slurmd is installed").exists();
     assumeThat(Path.of("/usr/sbin/slurmctld")).as("slurmctld is installed").exists();

@@ -20,6 +20,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 
 /**
@@ -90,6 +91,16 @@ final class AgentLink {
       failCalls();
     }
     return answer;
+  }
+
+  /** Gives the reason if the connection ends without the agent's goodbye. */
+  void whenBroken(Consumer<String> action) {
+    var unused =
+        end.exceptionally(
+            failure -> {
+              action.accept(String.valueOf(failure.getMessage()));
+              return "";
+            });
   }
 
   /** Bytes that the agent has listed or copied. */

@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /** The agents of a command. A step calls many of them at once, and waits. For one thread. */
@@ -52,7 +53,10 @@ final class Agents implements AutoCloseable {
 
   /** Starts the agents of these hosts. */
   Results<AgentCall.Found> open(Collection<String> hosts) throws IOException, InterruptedException {
+    Map<String, AgentCall.Open> requests = new HashMap<>();
     for (String host : hosts) {
+      requests.put(
+          host, new AgentCall.Open(host, mountPoint, launcher.jobOf(host), launcher.usesSsh(host)));
       links.put(
           host,
           new AgentLink(
@@ -62,10 +66,22 @@ final class Agents implements AutoCloseable {
               exitCode -> launcher.cure(host, exitCode)));
     }
     return each(
-        "connecting",
-        hosts,
-        AgentCall.OPEN,
-        host -> new AgentCall.Open(host, mountPoint, launcher.jobOf(host)));
+        "connecting", hosts, AgentCall.OPEN, host -> Objects.requireNonNull(requests.get(host)));
+  }
+
+  /** Reports at once each connection that breaks while the condition holds. */
+  void reportBreaks(BooleanSupplier wanted) {
+    links.forEach(
+        (host, link) ->
+            link.whenBroken(
+                reason -> {
+                  if (wanted.getAsBoolean()) {
+                    reporter.say(
+                        host
+                            + " leaves, and tries to move its files to the other hosts: "
+                            + reason);
+                  }
+                }));
   }
 
   /** Waits for every host. */

@@ -38,6 +38,10 @@ record Launcher(Job job, @Nullable String sshConfig) {
     return host.equals("localhost") || host.equals(own) || own.startsWith(host + ".");
   }
 
+  boolean usesSsh(String host) throws IOException {
+    return jobOf(host).isEmpty() && !isThisHost(host);
+  }
+
   /** A session of its own keeps Ctrl-C from breaking the connection before the hosts are told. */
   ProcessBuilder shellOn(String host) throws IOException {
     List<String> words = new ArrayList<>(List.of("setsid"));
@@ -46,7 +50,7 @@ record Launcher(Job job, @Nullable String sshConfig) {
       words.addAll(List.of("srun", "--overlap", "--whole", "--nodes=1", "--ntasks=1"));
       words.addAll(List.of("--ntasks-per-node=1", "--cpu-bind=none", "--mpi=none", "--chdir=/"));
       words.addAll(List.of("--export=ALL", "--job-name=regionfs", "--nodelist=" + host));
-    } else if (!isThisHost(host)) {
+    } else if (usesSsh(host)) {
       words.addAll(ssh());
       words.addAll(List.of("-T", "-x", "-oBatchMode=yes", "-oConnectTimeout=15"));
       words.addAll(List.of("-oClearAllForwardings=yes", "-oRemoteCommand=none", "--", host));

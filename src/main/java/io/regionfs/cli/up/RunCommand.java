@@ -16,6 +16,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -89,11 +90,14 @@ public final class RunCommand implements Callable<Integer> {
           .reporter()
           .say("the command runs on this host, which has no mount: it is not among the hosts");
     }
+    AtomicBoolean running = new AtomicBoolean(true);
+    agents.reportBreaks(running::get);
     int exitCode =
         CommandProcess.run(
             words,
             Map.of(
                 "REGIONFS_MOUNT", mountPoint, "REGIONFS_HOSTS", String.join(",", cluster.hosts())));
+    running.set(false);
     if (options.stageOut().isPresent() && !stageOut(options.stageOut().get(), cluster, agents)) {
       return exitCode == 0 ? 1 : exitCode;
     }

@@ -25,6 +25,9 @@ public final class Agent {
   private static final AgentCall.Empty DONE = new AgentCall.Empty();
   private static final long TICK_MILLIS = 500;
 
+  /** In this time an sshd that has closed stdin closes stdout too. */
+  private static final long CLOSING_MILLIS = 100;
+
   /** TCP notices a lost peer only when it has something to send. */
   private static final int HEARTBEAT_TICKS = 20;
 
@@ -141,6 +144,13 @@ public final class Agent {
     Runtime.getRuntime().halt(0);
   }
 
+  /** If the command has ended or was killed, ssh lives on, and takes one more message. */
+  private boolean isConnectionBroken() throws InterruptedException {
+    TimeUnit.MILLISECONDS.sleep(CLOSING_MILLIS);
+    send(new AgentCall.Message(null, null, null, null, progress.get(), null));
+    return System.out.checkError();
+  }
+
   private void handle(String line) {
     AgentCall.Request request = Json.convert(Json.parseObject(line), AgentCall.Request.class);
     try {
@@ -194,6 +204,9 @@ public final class Agent {
         .forEach(ProcessHandle::destroyForcibly);
     try {
       if (share != null) {
+        if (!bySignal && share().wouldLeaveRun() && isConnectionBroken()) {
+          share().drain();
+        }
         share().end(bySignal);
       } else if (work.isOurs() && work.entries("{lock,cluster.json}").isEmpty()) {
         work.delete(); // the program that was brought along

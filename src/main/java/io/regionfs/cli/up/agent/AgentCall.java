@@ -117,8 +117,9 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * Tells the agent who it is.
    *
    * @param job the Slurm job of which the agent is a step; empty: none
+   * @param overSsh whether its connection can break while the command goes on
    */
-  public record Open(String host, String mountPoint, String job) {}
+  public record Open(String host, String mountPoint, String job, boolean overSsh) {}
 
   /**
    * What a host has at the mount point.

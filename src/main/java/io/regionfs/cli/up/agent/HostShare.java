@@ -1,5 +1,6 @@
 package io.regionfs.cli.up.agent;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.admin.CommandException;
 import io.regionfs.auth.SecretFile;
@@ -253,9 +254,25 @@ final class HostShare {
       return;
     }
     HostProcesses.await(() -> !starts, LOCK_WAIT);
-    if (starts || !processes.nodeRuns()) {
-      return;
+    if (!starts && processes.nodeRuns() && !drain()) {
+      rollsBack = false;
+      throw new CommandException(
+          "it stays in the cluster, because files may be on it already: run 'up' with it again");
     }
+  }
+
+  /** Whether {@link #end} would remove a mount while the cluster of {@code run} may go on. */
+  synchronized boolean wouldLeaveRun() throws IOException {
+    return self.overSsh()
+        && rollsBack
+        && !starts
+        && work.plan().map(ClusterPlan::provisional).orElse(false)
+        && processes.nodeRuns();
+  }
+
+  /** Moves this host's files to the others, and unmounts. Returns whether both were done. */
+  @CanIgnoreReturnValue
+  boolean drain() throws IOException, InterruptedException {
     Process drain =
         new ProcessBuilder(
                 System.getProperty("regionfs.launcher"), "umount", "--drain", "" + mountPoint())
@@ -263,11 +280,10 @@ final class HostShare {
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .redirectError(ProcessBuilder.Redirect.DISCARD)
             .start();
-    if (!drain.waitFor(DRAIN.toSeconds(), TimeUnit.SECONDS) || drain.exitValue() != 0) {
+    try {
+      return drain.waitFor(DRAIN.toSeconds(), TimeUnit.SECONDS) && drain.exitValue() == 0;
+    } finally {
       drain.destroyForcibly();
-      rollsBack = false;
-      throw new CommandException(
-          "it stays in the cluster, because files may be on it already: run 'up' with it again");
     }
   }
 
