@@ -13,8 +13,12 @@ public final class ReplicaMessages {
    */
   public record Request(long ticket, List<Files> hosts) {}
 
-  /** The files that one host has not finished yet. */
-  public record Files(long host, List<Long> inodes) {}
+  /**
+   * The next files that one host has not finished yet.
+   *
+   * @param bytesLeft of all its unfinished files; 0: unknown
+   */
+  public record Files(long host, List<Long> inodes, long bytesLeft) {}
 
   /** One report for each host, in their order. */
   public record Reports(List<Report> hosts) {}

@@ -43,7 +43,7 @@ public final class ReplicaRun {
   /**
    * Returns when all files are finished at all hosts.
    *
-   * @param progress gets the bytes so far of all hosts together, several times a second
+   * @param progress gets the bytes so far of all hosts together, at least twice a second
    */
   public List<Result> run(LongConsumer progress) {
     for (List<Host> busy = busy(); !busy.isEmpty(); busy = busy()) {
@@ -57,6 +57,10 @@ public final class ReplicaRun {
     return hosts.stream().map(Host::result).toList();
   }
 
+  private static long sizeOf(List<File> some) {
+    return some.stream().mapToLong(File::size).sum();
+  }
+
   private List<Host> busy() {
     return hosts.stream()
         .filter(host -> !host.asked.isEmpty() || host.next < files.size())
@@ -68,6 +72,7 @@ public final class ReplicaRun {
     private final Map<String, Failure> failures = new LinkedHashMap<>();
     private List<File> asked = new ArrayList<>();
     private int next;
+    private long laterBytes = sizeOf(files);
     private long done;
     private long bytes;
     private long partialBytes;
@@ -78,9 +83,11 @@ public final class ReplicaRun {
 
     ReplicaMessages.Files request() {
       while (asked.size() < TOGETHER && next < files.size()) {
+        laterBytes -= files.get(next).size();
         asked.add(files.get(next++));
       }
-      return new ReplicaMessages.Files(host.id(), asked.stream().map(File::inode).toList());
+      return new ReplicaMessages.Files(
+          host.id(), asked.stream().map(File::inode).toList(), laterBytes + sizeOf(asked));
     }
 
     void take(ReplicaMessages.Report report) {

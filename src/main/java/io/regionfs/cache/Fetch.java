@@ -88,8 +88,21 @@ final class Fetch {
     for (int piece = replica.nextMissing(0);
         piece < replica.pieces() && !replica.isEvicted();
         piece = replica.nextMissing(piece)) {
-      await(need(CachedReplica.startOf(piece), 1));
+      await(replica.pieces() == 1 ? fetchHere(piece) : need(CachedReplica.startOf(piece), 1));
     }
+  }
+
+  /** Saves a small file the way through another thread. */
+  private CompletableFuture<Void> fetchHere(int piece) {
+    CompletableFuture<Void> claimed;
+    synchronized (this) {
+      if (underWay.containsKey(piece) || replica.has(piece)) {
+        return need(piece);
+      }
+      claimed = claim(piece);
+    }
+    fetch(piece);
+    return claimed;
   }
 
   /** Waits as long as the file's source is waited for. EINTR leaves the fetch running. */

@@ -23,15 +23,20 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
  * What differs for the sealed files that have an origin instead of a home. A file's tracker is also
  * its <i>keeper</i>: it begins a replica for whichever host asks, and so is the first link of the
  * chain. So a file is loaded once, and a cache spreads over the memory of all hosts, also if only
- * one reads it. Safe for use by many threads.
+ * one reads it. Only while all files of a prefetch fit into this host does it load them itself,
+ * which saves a transfer and a replica. Safe for use by many threads.
  */
 public final class OriginFiles {
+  /** A running prefetch asks more often. */
+  private static final long PREFETCH_NANOS = TimeUnit.SECONDS.toNanos(2);
+
   private final Origins origins;
   private final Metadata metadata;
   private final CachedReplicas cached;
@@ -40,6 +45,8 @@ public final class OriginFiles {
 
   /** The change time of each top directory when its replicas were examined. For the audit only. */
   private Map<InodeId, Instant> examined = Map.of();
+
+  private volatile long loadsItselfUntil = System.nanoTime();
 
   private record Counts(LongAdder opens, LongAdder misses) {}
 
@@ -54,10 +61,24 @@ public final class OriginFiles {
     return new OriginRegion(file, origins);
   }
 
+  /** A command is about to prefetch so many bytes to this host; 0: it does not say. */
+  void prefetching(long bytes) {
+    if (bytes > 0 && bytes <= cached.freeBytes()) {
+      loadsItselfUntil = System.nanoTime() + PREFETCH_NANOS;
+    }
+  }
+
+  /** Whether the keeper is asked only who has a file, and begins no replica for this host. */
+  boolean loadsItself() {
+    return loadsItselfUntil - System.nanoTime() > 0;
+  }
+
+  /** A duplicate stops being one if its bytes have to come from the origin after all. */
   CachedReplica.OfCache describe(Attributes file) {
     Peers peers = files.peers();
-    return new CachedReplica.OfCache(
-        cacheOf(file.inode()), !peers.keeperOf(file.inode()).equals(peers.self()));
+    boolean first =
+        peers.keeperOf(file.inode()).equals(peers.self()) && !peers.tracker().knows(file.inode());
+    return new CachedReplica.OfCache(cacheOf(file.inode()), !first);
   }
 
   private InodeId cacheOf(InodeId file) {

@@ -119,13 +119,14 @@ final class Peers {
    *
    * @param number of the replica that this host begins to fill; 0: it only reads
    * @param ticket of the prefetch that has asked for the file; 0: none has
+   * @param loads whether the tracker is to get the file from its origin
    */
-  List<CachedAt> join(Attributes file, long number, long ticket) {
+  List<CachedAt> join(Attributes file, long number, long ticket, boolean loads) {
     List<NodeId> living = living();
     NodeId host = trackerOf(file, living);
     CachedAt own = own(file.inode(), number);
     CacheCall.Builder call =
-        file.hasOrigin()
+        loads
             ? CacheCall.newBuilder().setLoad(Load.newBuilder().setReplica(own).setTicket(ticket))
             : CacheCall.newBuilder().setJoin(own);
     List<CachedAt> holders = List.of();

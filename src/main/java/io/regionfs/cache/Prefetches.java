@@ -32,7 +32,7 @@ final class Prefetches implements AutoCloseable {
   /** Small files take a few round trips each, so many are fetched at once. */
   private static final int THREADS = 16;
 
-  private static final long ANSWER_MILLIS = 200;
+  private static final long ANSWER_MILLIS = 500;
   private static final long ABANDONED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
   private final Metadata metadata;
@@ -49,6 +49,7 @@ final class Prefetches implements AutoCloseable {
 
   /** Completes when all files are finished, or with their progress after a moment. */
   CompletableFuture<CacheReply> ask(Prefetch prefetch) {
+    files.origins().prefetching(prefetch.getBytesLeft());
     List<Task> asked = new ArrayList<>();
     for (long inode : prefetch.getInodesList()) {
       Task task =

@@ -1,6 +1,7 @@
 package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.model.InodeId;
 import io.regionfs.proto.CachedAt;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -48,6 +49,11 @@ final class Tracker {
     all.removeIf(holder -> holder.replica.getNode() == replica.getNode());
     all.add(heard);
     return all.size() - 1;
+  }
+
+  /** Whether any host may have a replica. */
+  boolean knows(InodeId file) {
+    return holders.containsKey(file.value());
   }
 
   void forgetSilent() {

@@ -136,7 +136,8 @@ final class Upstream implements AutoCloseable {
     if (files.isOnlyPrimary(file)) {
       return List.of();
     }
-    List<CachedAt> holders = new ArrayList<>(peers.join(file, number, ticket));
+    boolean keeperLoads = file.hasOrigin() && (number == 0 || !files.origins().loadsItself());
+    List<CachedAt> holders = new ArrayList<>(peers.join(file, number, ticket, keeperLoads));
     if (number == 0) {
       Collections.shuffle(holders); // it is no link of the chain, so all would take the same
     }

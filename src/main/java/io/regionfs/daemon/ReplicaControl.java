@@ -38,20 +38,24 @@ final class ReplicaControl {
   ReplicaMessages.Reports prefetch(ReplicaMessages.Request request) {
     return askAll(
         request,
-        inodes ->
+        files ->
             CacheCall.newBuilder()
                 .setPrefetch(
-                    Prefetch.newBuilder().setTicket(request.ticket()).addAllInodes(inodes)));
+                    Prefetch.newBuilder()
+                        .setTicket(request.ticket())
+                        .addAllInodes(files.inodes())
+                        .setBytesLeft(files.bytesLeft())));
   }
 
   ReplicaMessages.Reports evict(ReplicaMessages.Request request) {
     return askAll(
         request,
-        inodes -> CacheCall.newBuilder().setEvict(InodeList.newBuilder().addAllInodes(inodes)));
+        files ->
+            CacheCall.newBuilder().setEvict(InodeList.newBuilder().addAllInodes(files.inodes())));
   }
 
   private ReplicaMessages.Reports askAll(
-      ReplicaMessages.Request request, Function<List<Long>, CacheCall.Builder> call) {
+      ReplicaMessages.Request request, Function<ReplicaMessages.Files, CacheCall.Builder> call) {
     Map<Long, ClusterNode> nodes = new HashMap<>();
     metadata.nodes().forEach(node -> nodes.put((long) node.id().value(), node));
     List<CompletableFuture<ReplicaMessages.Report>> reports =
@@ -59,7 +63,7 @@ final class ReplicaControl {
             .map(
                 files ->
                     CompletableFuture.supplyAsync(
-                        () -> ask(nodes.get(files.host()), call.apply(files.inodes())),
+                        () -> ask(nodes.get(files.host()), call.apply(files)),
                         task -> DaemonThreads.start(task, "cache-control")))
             .toList();
     return new ReplicaMessages.Reports(reports.stream().map(CompletableFuture::join).toList());

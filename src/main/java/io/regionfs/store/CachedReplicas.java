@@ -219,6 +219,11 @@ public final class CachedReplicas implements AutoCloseable {
     return host.budget().limitBytes() - host.budget().usedBytes();
   }
 
+  /** What new replicas can get without an eviction. */
+  public long freeBytes() {
+    return Math.max(0, -excessBytes());
+  }
+
   /** By how much regions and replicas together exceed the budget; negative: what is free. */
   private long excessBytes() {
     Budget budget = host.budget();

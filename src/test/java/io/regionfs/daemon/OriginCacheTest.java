@@ -66,6 +66,27 @@ class OriginCacheTest {
   }
 
   @Test
+  void aPrefetchThatFitsLoadsEachFileOnceAndOnlyAtItsHost() throws Exception {
+    List<byte[]> files = new ArrayList<>();
+    for (int i = 0; i < 12; i++) {
+      files.add(TestCache.write(origin.resolve("f" + i), 100_000, i));
+    }
+    TestCache cache = add();
+
+    for (int i = 0; i < files.size(); i++) {
+      assertThat(hosts.prefetch(second, cache.inode(second, "f" + i), MIB)).isEmpty();
+    }
+
+    assertThat(second.cached().all()).hasSameSizeAs(files);
+    assertThat(first.cached().all()).isEmpty();
+    assertThat(third.cached().all()).isEmpty();
+    for (int i = 0; i < files.size(); i++) {
+      assertThat(cache.read(third, "f" + i)).isEqualTo(files.get(i));
+    }
+    assertThat(cache.listed(first).loadedBytes()).isEqualTo(12 * 100_000);
+  }
+
+  @Test
   void theTreeIsReadOnlyAndEachFileIsLoadedOnce() throws Exception {
     byte[] large = TestCache.write(origin.resolve("d/large"), 5 * MIB + 1, 1);
     byte[] small = TestCache.write(origin.resolve("small"), 100, 2);

@@ -86,7 +86,16 @@ final class SealedCluster implements AutoCloseable {
 
   /** As {@code regionfs prefetch}. Returns why files have failed, or an empty text. */
   String prefetch(Host host, ModelFile... files) {
-    ReplicaMessages.Request request = request(host, files);
+    return prefetch(request(host, files));
+  }
+
+  /** The same for one file, as the last of a command that has so many bytes left. */
+  String prefetch(Host host, InodeId file, long bytesLeft) {
+    var files = new ReplicaMessages.Files(host.id().value(), List.of(file.value()), bytesLeft);
+    return prefetch(new ReplicaMessages.Request(++names, List.of(files)));
+  }
+
+  private String prefetch(ReplicaMessages.Request request) {
     while (true) {
       ReplicaMessages.Report report = replicas.prefetch(request).hosts().get(0);
       assertThat(report.error()).isEmpty();
@@ -108,7 +117,7 @@ final class SealedCluster implements AutoCloseable {
   private ReplicaMessages.Request request(Host host, ModelFile... files) {
     List<Long> inodes = Stream.of(files).map(file -> file.inode.value()).toList();
     return new ReplicaMessages.Request(
-        ++names, List.of(new ReplicaMessages.Files(host.id().value(), inodes)));
+        ++names, List.of(new ReplicaMessages.Files(host.id().value(), inodes, 0)));
   }
 
   static boolean hasWhole(Host host, ModelFile file) {

@@ -139,7 +139,8 @@ public final class VictimChoice {
   }
 
   private boolean isShort(Quota quota) {
-    return !reserve(quota).fitsInto(quotas.left(quota));
+    Use left = quotas.left(quota);
+    return !shareOf(quota).fitsInto(left) && !reserve(quota).fitsInto(left);
   }
 
   /** Files that fill up the reserve of such a quota. */
@@ -155,10 +156,14 @@ public final class VictimChoice {
     return Chosen.NOT_NEEDED;
   }
 
+  /** The most that a reserve can be. It needs no look at the trees. */
+  private static Use shareOf(Quota quota) {
+    return new Use(quota.maxInodes / QUOTA_SHARES, quota.maxBytes / QUOTA_SHARES);
+  }
+
   private Use reserve(Quota quota) {
     Use cache = evictable(tree -> overlaps(tree, quota));
-    return new Use(quota.maxInodes / QUOTA_SHARES, quota.maxBytes / QUOTA_SHARES)
-        .min(new Use(cache.inodes() / CACHE_SHARES, cache.bytes() / CACHE_SHARES));
+    return shareOf(quota).min(new Use(cache.inodes() / CACHE_SHARES, cache.bytes() / CACHE_SHARES));
   }
 
   private static Use lacking(Use wanted, Use left) {
