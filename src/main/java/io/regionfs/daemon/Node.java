@@ -191,6 +191,7 @@ public final class Node implements ServingProcess {
       Session session,
       Ports ports,
       LentMemory lent,
+      HomeHandler calls,
       RemoteRegions remote,
       RegionFileSystem fileSystem,
       CacheControl caches) {
@@ -243,7 +244,7 @@ public final class Node implements ServingProcess {
     }
     RegionFileSystem fileSystem = openFiles(session, home, directory);
     CacheControl caches = openCaches(session, home, replicas, state);
-    core = new Core(session, ports, home.lent, home.remote, fileSystem, caches);
+    core = new Core(session, ports, home.lent, home.calls, home.remote, fileSystem, caches);
     if (!mounts) {
       core.resume(home.lent.stillUsed());
       return;

@@ -3,6 +3,7 @@ package io.regionfs.data;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -24,10 +25,14 @@ import org.slf4j.LoggerFactory;
 final class BackupReads {
   private static final Logger LOG = LoggerFactory.getLogger(BackupReads.class);
 
+  /** Asking for the lease would slow down each small read of a file that is being written. */
+  private static final long PRIMARIES_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
   private final InodeId inode;
   private final ClusterRegions regions;
   private final LongSupplier lease;
   private final ReentrantLock choosing = new ReentrantLock();
+  private volatile long primariesUntil = System.nanoTime();
   private volatile Choice choice = new Choice(Region.NO_LEASE, null);
 
   /**
@@ -46,15 +51,18 @@ final class BackupReads {
 
   /** Returns false if the primaries have to be read. */
   boolean read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    long held = lease.getAsLong();
-    if (held == Region.NO_LEASE || length > staging.capacity()) {
+    if (primariesUntil - System.nanoTime() > 0 || length > staging.capacity()) {
       return false;
+    }
+    long held = lease.getAsLong();
+    if (held == Region.NO_LEASE) {
+      return stayWithPrimaries();
     }
     int count;
     try {
       Region replicas = replicasUnder(held);
       if (replicas == null) {
-        return false;
+        return stayWithPrimaries();
       }
       count = ReadSink.readInto(replicas, offset, length, staging);
     } catch (PartFailure e) {
@@ -67,6 +75,11 @@ final class BackupReads {
     }
     sink.accept(staging.address(), count);
     return true;
+  }
+
+  private boolean stayWithPrimaries() {
+    primariesUntil = System.nanoTime() + PRIMARIES_NANOS;
+    return false;
   }
 
   private @Nullable Region replicasUnder(long held) {

@@ -9,6 +9,7 @@ import io.regionfs.rpc.RpcTransport;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.TransferException;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
@@ -137,6 +138,22 @@ final class Homes implements AutoCloseable {
       LOG.debug("Node {} was not told: {}", home, e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Makes one attempt, and closes the connection if that fails. */
+  void once(NodeId home, Attempt<?> attempt) throws IOException {
+    HomeConnection link = null;
+    try {
+      link = peer(home).link();
+      attempt.with(link);
+    } catch (TransferException | RpcException e) {
+      if (link != null) {
+        drop(home, link);
+      }
+      throw new IOException(e.getMessage(), e);
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while node " + home + " is awaited", e);
     }
   }
 

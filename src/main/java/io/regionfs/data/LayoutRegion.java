@@ -149,15 +149,14 @@ public final class LayoutRegion implements Region {
     return follow(Growth.AT_END, length, region -> region.append(source, position, length, id));
   }
 
-  /** As {@link #findAppend}. Another layout may have a home that has not heard of the append. */
+  /** As {@link #findAppend}. */
   private long offsetOf(RequestProgress.Append append) {
-    long offset =
-        follow(region -> region.findAppend(append.id(), System.nanoTime() - append.since()));
-    if (offset < 0 && view.layout.version() != append.layoutVersion()) {
-      throw new FsException(
-          Errno.EIO, "file " + inode + " has other hosts since an append that may have been made");
-    }
-    return offset;
+    return follow(
+        region ->
+            region.findAppend(
+                append.id(),
+                System.nanoTime() - append.since(),
+                view.layout.version() != append.layoutVersion()));
   }
 
   @Override

@@ -221,8 +221,8 @@ final class MultipartRegion implements Region {
   }
 
   @Override
-  public long findAppend(long id, long ageNanos) {
-    return parts.ask(FIRST, region -> region.findAppend(id, ageNanos));
+  public long findAppend(long id, long ageNanos, boolean layoutChanged) {
+    return parts.ask(FIRST, region -> region.findAppend(id, ageNanos, layoutChanged));
   }
 
   @Override

@@ -68,8 +68,9 @@ public interface Region extends AutoCloseable {
    * made. EIO if that cannot be known.
    *
    * @param ageNanos since the append began
+   * @param layoutChanged since then, so that another home may have made it
    */
-  default long findAppend(long id, long ageNanos) {
+  default long findAppend(long id, long ageNanos, boolean layoutChanged) {
     throw new FsException(Errno.EIO, "it is not known whether an append was made");
   }
 

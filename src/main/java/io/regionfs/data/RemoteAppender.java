@@ -63,8 +63,9 @@ final class RemoteAppender {
   }
 
   /** As {@link Region#findAppend}. EOPNOTSUPP if the home is of an older release. */
-  long find(long id, long ageNanos) {
-    FindAppend.Builder find = FindAppend.newBuilder().setId(id).setAgeNanos(ageNanos);
+  long find(long id, long ageNanos, boolean layoutChanged) {
+    FindAppend.Builder find =
+        FindAppend.newBuilder().setId(id).setAgeNanos(ageNanos).setLayoutChanged(layoutChanged);
     HomeReply reply = region.untilAnswered(HomeCall.newBuilder().setFindAppend(find));
     return reply.hasAppend() ? reply.getAppend().getOffset() : -1;
   }
@@ -74,7 +75,7 @@ final class RemoteAppender {
    */
   private boolean wasCommitted(long id) {
     try {
-      return id != 0 && find(id, 0) >= 0;
+      return id != 0 && find(id, 0, false) >= 0;
     } catch (FsException e) {
       if (e.errno() != Errno.EOPNOTSUPP) {
         throw e;

@@ -290,9 +290,9 @@ final class RemoteRegion implements Region {
   }
 
   @Override
-  public long findAppend(long id, long ageNanos) {
+  public long findAppend(long id, long ageNanos, boolean layoutChanged) {
     try {
-      return appender.find(id, ageNanos);
+      return appender.find(id, ageNanos, layoutChanged);
     } catch (FsException e) {
       throw e.errno() == Errno.EOPNOTSUPP
           ? new FsException(Errno.EIO, "the home is too old to tell whether an append was made", e)

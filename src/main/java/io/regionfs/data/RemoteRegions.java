@@ -24,7 +24,11 @@ import io.regionfs.proto.Staged;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.verbs.Access;
+import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.RegisteredMemory;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -333,6 +337,28 @@ public final class RemoteRegions implements Regions {
           MappedBuffer buffer = MappedBuffer.make(fabric, RemoteRing.BUFFER_BYTES);
           return new RemoteRing(homes, host, link, place, bytes, buffer);
         });
+  }
+
+  /**
+   * Reads memory that another host has exposed, straight into memory that is not registered. Makes
+   * one attempt, because the key may be that of other memory later.
+   *
+   * @throws FsException EOPNOTSUPP if that fails; nothing is transferred afterwards
+   */
+  public void readExposed(NodeId host, long address, int key, long target, int length) {
+    try (RegisteredMemory memory = fabric.register(target, length, Access.LOCAL)) {
+      homes.once(
+          host,
+          link -> {
+            Batch batch = link.connection().newBatch();
+            batch.read(target, memory.localKey(), address, key, length);
+            link.connection().execute(batch, homes.options().attemptFor(length));
+            return true;
+          });
+      homes.traffic().oneSided().read(length);
+    } catch (IOException e) {
+      throw new FsException(Errno.EOPNOTSUPP, "node " + host + " was not read: " + e, e);
+    }
   }
 
   /** What this object has transferred. */

@@ -329,7 +329,8 @@ final class DataCalls {
     region.changes().requireHome();
     takeTurn(region);
     try {
-      long offset = memory.appends().find(region, ask.getId(), ask.getAgeNanos());
+      long offset =
+          memory.appends().find(region, ask.getId(), ask.getAgeNanos(), ask.getLayoutChanged());
       return offset < 0 ? HomeReplies.DONE : HomeReplies.append(offset);
     } finally {
       region.appendTurn().leave();

@@ -182,6 +182,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           STORE,
           COPY_FROM,
           COPY_FROM_HOME,
+          PULL,
           CHANGE_WORD,
           RECALL_WRITE_LEASE ->
           responder.reply(answered.once(request, () -> answer(request, responder)));

@@ -27,6 +27,7 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
           REPORT_LOST,
           REPLACE_LOST,
           HAND_OVER,
+          PULL,
           JOURNAL ->
           true;
       default -> false;
@@ -55,6 +56,7 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
       }
       case RENUMBER_COPY ->
           memory.heldCopies().renumber(inode, call.getCopy(), call.getRenumberCopy());
+      case PULL -> replication.get().incoming().pull(inode, call.getCopy(), call.getPull());
       case DROP_COPY -> memory.heldCopies().drop(inode, call.getCopy());
       case FIND_MISSING -> {
         return findMissing(call);

@@ -21,6 +21,9 @@ public final class Backup {
   /** A backup gets memory for this many bytes in one call. */
   private static final long ALLOCATED_BYTES = 16 << 20;
 
+  /** A link is fast if it takes at most so long for a byte: 800 Mbit/s. */
+  private static final long FAST_NANOS_PER_BYTE = 10;
+
   private final NodeId host;
   private final long number;
   private final Region region;
@@ -41,6 +44,11 @@ public final class Backup {
 
   /** The latest call that gives it memory. */
   private CompletableFuture<?> allocating = CompletableFuture.completedFuture(null);
+
+  /** Whether the last piece was sent over a fast link. */
+  private boolean fast;
+
+  private boolean cannotPull;
 
   private volatile @Nullable FsException failure;
 
@@ -99,6 +107,21 @@ public final class Backup {
 
   public void synced(long bytes) {
     synced = bytes;
+  }
+
+  /** The backup has got a range, in so many nanoseconds. */
+  void sent(long from, long to, long nanos) {
+    synced = to;
+    fast = nanos <= (to - from) * FAST_NANOS_PER_BYTE;
+  }
+
+  /** A read that fails leaves any bytes behind, so a backup in sync never reads. */
+  boolean mayPull() {
+    return fast && !cannotPull && !inSync;
+  }
+
+  void cannotPull() {
+    cannotPull = true;
   }
 
   long goal() {

@@ -3,12 +3,18 @@ package io.regionfs.replication;
 import io.regionfs.data.IdleBuffers;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.CopyAdopted;
+import io.regionfs.proto.Exposure;
 import io.regionfs.proto.HandOver;
+import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
+import io.regionfs.proto.Pull;
+import io.regionfs.store.MemoryBytes;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.List;
@@ -100,6 +106,30 @@ final class BackupHosts implements AutoCloseable {
     others.renumberCopy(inode, backup.host(), backup.number(), number);
     backup.region().close();
     return backup.as(number, others.openCopy(inode, backup.host(), number));
+  }
+
+  /** Has a backup read a range of this host's memory. Returns false if it cannot. */
+  boolean pull(InodeId inode, Backup backup, Exposure range) {
+    Pull.Builder pull = Pull.newBuilder().setPrimary(homes.self().value()).setRange(range);
+    HomeCall.Builder call = HomeCall.newBuilder().setInode(inode.value()).setCopy(backup.number());
+    try {
+      var unused = others.ask(backup.host(), call.setPull(pull).build());
+      return true;
+    } catch (FsException e) {
+      if (e.errno() != Errno.EOPNOTSUPP) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /** The bytes that a primary offers to a backup of this host. */
+  MemoryBytes.Source pulled(Pull pull) {
+    Exposure range = pull.getRange();
+    NodeId primary = new NodeId(pull.getPrimary());
+    return (done, target, length) ->
+        others.readExposed(
+            primary, range.getAddress() + done, range.getKey(), target, (int) length);
   }
 
   /** A host has a backup that was not made by {@link #make}. */

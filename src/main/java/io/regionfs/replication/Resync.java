@@ -11,9 +11,11 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.placement.Placer;
 import io.regionfs.proto.TakeOverProgress;
+import io.regionfs.store.Exposure;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.MemorySource;
 import io.regionfs.store.Pages;
+import io.regionfs.store.Wanted;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -25,6 +27,9 @@ import org.slf4j.LoggerFactory;
 final class Resync {
   private static final Logger LOG = LoggerFactory.getLogger(Resync.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
+
+  /** A backup reads this much at once. Changes wait meanwhile, so the link has to be fast. */
+  private static final int PULLED_BYTES = 8 << 20;
 
   /** A host that takes over the region asks for its next step more often than this. */
   private static final long MOVING_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -248,16 +253,55 @@ final class Resync {
     }
     if (data >= 0 && data < backup.goal()) {
       long dataEnd = region.seek(data, true);
-      long end = Math.min(data + PIECE_BYTES, dataEnd);
       primary.at(
           List.of(backup),
           one -> {
             prepare(backup, data, dataEnd);
-            send(one, data, end);
+            long began = System.nanoTime();
+            long end = pull(backup, data, dataEnd);
+            if (end == data) {
+              end = Math.min(data + PIECE_BYTES, dataEnd);
+              send(one, data, end);
+            }
+            backup.sent(data, end, System.nanoTime() - began);
           });
-      backup.synced(end);
     } else {
       finish(backup, size);
+    }
+  }
+
+  /**
+   * Lets a backup read the next bytes itself, which saves two copies of them. Returns where these
+   * end; {@code data} if they have to be sent.
+   */
+  private long pull(Backup backup, long data, long dataEnd) {
+    Exposure exposure = backup.mayPull() && dataEnd - data > PIECE_BYTES ? exposed(data) : null;
+    if (exposure == null) {
+      return data;
+    }
+    long end = Math.min(dataEnd, exposure.offset() + exposure.length());
+    end = Math.min(end, (data / PULLED_BYTES + 1) * PULLED_BYTES);
+    io.regionfs.proto.Exposure range =
+        io.regionfs.proto.Exposure.newBuilder()
+            .setOffset(data)
+            .setLength(end - data)
+            .setAddress(exposure.remoteAddress() + (data - exposure.offset()))
+            .setKey(exposure.remoteKey())
+            .build();
+    if (hosts.pull(inode, backup, range)) {
+      return end;
+    }
+    backup.cannotPull();
+    return data;
+  }
+
+  /** Null if the device refuses. */
+  private @Nullable Exposure exposed(long offset) {
+    try {
+      return region.expose(offset, 1, Wanted.READ).exposures().stream().findFirst().orElse(null);
+    } catch (FsException e) {
+      LOG.debug("region {} is not exposed to its backup: {}", inode, e.getMessage());
+      return null;
     }
   }
 

@@ -55,7 +55,7 @@ public final class AppendLog {
   }
 
   /** As {@link io.regionfs.data.Region#findAppend}. */
-  public long find(LentRegion region, long id, long ageNanos) {
+  public long find(LentRegion region, long id, long ageNanos, boolean layoutChanged) {
     InodeId inode = region.slot().inode();
     Long replicated = region.changes().appends().find(id);
     long offset =
@@ -64,7 +64,9 @@ public final class AppendLog {
             : records == null ? AppendRecords.NOT_MADE : records.find(id, inode);
     if (offset == AppendRecords.NOT_MADE
         && ageNanos > 0
-        && (records == null || !records.reachBack(ageNanos))) {
+        && (records == null
+            || !records.reachBack(ageNanos)
+            || (layoutChanged && region.ageNanos() < ageNanos))) {
       throw AppendRecords.unknown(inode);
     }
     return offset;

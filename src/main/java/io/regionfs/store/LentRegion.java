@@ -37,6 +37,7 @@ public final class LentRegion {
   /** Tells this region from others of the same inode, here or at other homes. */
   private final long id = ThreadLocalRandom.current().nextLong();
 
+  private final long madeNanos = System.nanoTime();
   private final RegionSlot slot;
   private final RegionContext host;
   private final RegionMemory memory;
@@ -95,6 +96,11 @@ public final class LentRegion {
   /** A random number. It is another one when the region has left this home and come back. */
   public long id() {
     return id;
+  }
+
+  /** For how long this process has had it. A promotion makes a new object. */
+  long ageNanos() {
+    return System.nanoTime() - madeNanos;
   }
 
   RegionContext context() {

@@ -178,9 +178,9 @@ public final class LocalRegion implements Region {
   }
 
   @Override
-  public long findAppend(long id, long ageNanos) {
+  public long findAppend(long id, long ageNanos, boolean layoutChanged) {
     region.changes().requireHome();
-    return fenced(() -> appends.find(region, id, ageNanos));
+    return fenced(() -> appends.find(region, id, ageNanos, layoutChanged));
   }
 
   @Override

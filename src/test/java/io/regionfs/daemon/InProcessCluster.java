@@ -249,6 +249,11 @@ final class InProcessCluster implements AutoCloseable {
       return core().caches();
     }
 
+    /** How many calls of a kind other hosts have made. */
+    long calls(String kind) {
+      return core().calls().callCounts().getOrDefault(kind, 0L);
+    }
+
     LentStatus memory() {
       return core().lent().status();
     }
