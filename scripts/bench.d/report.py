@@ -483,7 +483,7 @@ for name, row in figures.items():
     if "at_most" in row:
         met = "met" if first <= row["at_most"] else "MISSED"
     texts = (f"{k} {v:.2f}" if isinstance(v, float) else f"{k} {v}" for k, v in row.items())
-    print(f"{name:21s}{met:7s}" + "  ".join(texts))
+    print(f"{name:24s}{met:7s}" + "  ".join(texts))
 if target:
     with open(path("run")) as file:
         figures["run"] = dict(line.rstrip("\n").split("=", 1) for line in file)

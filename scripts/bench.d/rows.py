@@ -64,6 +64,7 @@ SECTIONS = (
         "evict_full_quota": "write files of 1 MiB while the quota is full, rate to an empty directory"}),
     Section("transfers", "Reading and writing another host's file", {
         "sequential_read": "sequential remote reads, throughput to `iperf3`",
+        "sequential_read_direct": "the same with `O_DIRECT`",
         "sequential_write": "sequential remote writes, throughput to `iperf3`",
         "random_read_4k": "random read of 4 KiB, time to a local read plus a bare RDMA read",
         "truncate_1TiB": "truncate a file to 1 TiB"}),
@@ -132,6 +133,12 @@ SECTIONS = (
     Section("up", "A cluster in one command", {
         "up_8_hosts": "`up` on 8 hosts that share the processors, time to one `mount`",
         "up_1_host": "`up` on one host, time to one `mount`"}),
+    Section("restart", "Restarts of a node", {
+        "restart_planned": "pause of `regionfs restart`",
+        "restart_crash": "pause after a crash, time to a fresh mount",
+        "restart_small_files": "small files with `-o restart`, rate to without it",
+        "restart_transfers": "transfers with `-o restart`, rate to without it",
+        "restart_holder": "memory of the holder"}),
     Section("rdma", "RDMA devices", {
         f"{device}_{row}": f"{device}: {text}"
         for device in ("device", "siw", "rxe")

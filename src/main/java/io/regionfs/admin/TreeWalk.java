@@ -1,6 +1,6 @@
 package io.regionfs.admin;
 
-import java.nio.charset.StandardCharsets;
+import io.regionfs.posix.NativeText;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -29,7 +29,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
   public record Found(String path, FileMessages.Entry entry) {
     /** The path for people. */
     public String shownPath() {
-      return shown(path);
+      return NativeText.shown(path);
     }
   }
 
@@ -37,8 +37,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
 
   /** The directory's path with its bytes as ISO 8859-1. */
   public String root() {
-    return new String(
-        directory.toString().getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+    return NativeText.of(directory.toString());
   }
 
   /** As {@link #forEach}, but a file with several names is found only once. */
@@ -65,10 +64,6 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
     throw new CommandException(directory + ": permission denied");
   }
 
-  private static String shown(String path) {
-    return new String(path.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
-  }
-
   /**
    * @throws CommandException at a directory that this user may not read
    */
@@ -90,7 +85,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
       List<String> paths = asked.stream().map(one -> top + one.path.substring(prefix)).toList();
       FileMessages.Listing listing =
           node.ask(ControlCommand.TREE, new FileMessages.ListDirectories(inodes, after, paths));
-      listing.denied().forEach(index -> denied.accept(shown(asked.get(index).path)));
+      listing.denied().forEach(index -> denied.accept(NativeText.shown(asked.get(index).path)));
       after = listing.after();
       for (int i = asked.size() - 1; i >= listing.done(); i--) {
         left.push(asked.get(i));

@@ -3,6 +3,7 @@ package io.regionfs.archive;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -78,7 +79,7 @@ final class Attributes {
                   || EvictionAttributes.isOfDirectory(attribute));
       if (!ArchivedXattrs.isAcl(attribute) && !isSet) {
         attempt(
-            Progress.text(attribute),
+            NativeText.shown(attribute),
             failures,
             () -> FilesAt.setXattr(parent, name, attribute, xattr.getValue()));
       }

@@ -1,5 +1,6 @@
 package io.regionfs.archive;
 
+import io.regionfs.posix.NativeText;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Set;
@@ -89,13 +90,14 @@ record HeaderValues(String name, TarHeader header, PaxRecords pax, Progress prog
   private void invalid(String key, String value) {
     progress.problem(
         name,
-        "the archive's %s '%s' is not valid and is not set".formatted(key, Progress.text(value)));
+        "the archive's %s '%s' is not valid and is not set"
+            .formatted(key, NativeText.shown(value)));
   }
 
   void warnOfUnknownKeywords() {
     for (String key : pax.all().keySet()) {
       if (!KNOWN.contains(key) && !key.startsWith(SparseMap.PREFIX) && !ArchivedXattrs.isKey(key)) {
-        progress.warning(name, "the header keyword '" + Progress.text(key) + "' is ignored");
+        progress.warning(name, "the header keyword '" + NativeText.shown(key) + "' is ignored");
       }
     }
   }

@@ -3,6 +3,7 @@ package io.regionfs.archive;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.NativeText;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -52,7 +53,7 @@ record LoadedFiles(TarReader reader, Progress progress) {
       FilesAt.remove(parent, name, false);
     } catch (IOException e) {
       progress.problem(
-          file.name(), "a part is left as " + Progress.text(name) + ": " + e.getMessage());
+          file.name(), "a part is left as " + NativeText.shown(name) + ": " + e.getMessage());
     }
   }
 

@@ -1,6 +1,6 @@
 package io.regionfs.archive;
 
-import java.nio.charset.StandardCharsets;
+import io.regionfs.posix.NativeText;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -45,7 +45,7 @@ public final class Progress {
    * @param name its bytes as ISO 8859-1; empty: the directory itself
    */
   void problem(String name, String reason) {
-    problems.add(new Problem(name.isEmpty() ? "." : text(name), reason));
+    problems.add(new Problem(name.isEmpty() ? "." : NativeText.shown(name), reason));
   }
 
   /**
@@ -54,13 +54,8 @@ public final class Progress {
   void warning(String name, String reason) {
     warnings.merge(
         reason,
-        new Warning(name.isEmpty() ? "." : text(name), reason, 1),
+        new Warning(name.isEmpty() ? "." : NativeText.shown(name), reason, 1),
         (first, next) -> new Warning(first.file, reason, first.files + 1));
-  }
-
-  /** For people, of bytes as ISO 8859-1. */
-  static String text(String bytes) {
-    return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
   }
 
   /** The number of files, directories and other names. */

@@ -3,6 +3,7 @@ package io.regionfs.archive;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -283,7 +284,7 @@ public final class TreeLoader implements AutoCloseable {
     FileStat there = directory == null ? null : FilesAt.statIfThere(directory, last(earlier));
     if (directory == null || there == null || there.isDirectory()) {
       throw new IllegalArgumentException(
-          "it is another name of " + Progress.text(target) + ", which is not there");
+          "it is another name of " + NativeText.shown(target) + ", which is not there");
     }
     if (old != null && old.inode() == there.inode() && old.filesystem() == there.filesystem()) {
       return;

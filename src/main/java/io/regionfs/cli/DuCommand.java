@@ -10,9 +10,9 @@ import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.TreeWalk;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.Users;
 import java.io.PrintWriter;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -141,7 +141,7 @@ final class DuCommand implements Callable<Integer> {
       case DIRECTORY -> {
         int end = found.path().indexOf('/', prefix);
         String name = end < 0 ? "." : found.path().substring(prefix, end);
-        yield new String(name.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+        yield NativeText.shown(name);
       }
     };
   }

@@ -6,6 +6,7 @@ import io.regionfs.archive.Progress;
 import io.regionfs.archive.TreeLoader;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.posix.FileStat;
+import io.regionfs.posix.NativeText;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -63,7 +64,7 @@ final class LoadCommand implements Callable<Integer> {
     }
     Progress progress = new Progress();
     try (ArchiveReport report = new ArchiveReport(progress, spec.commandLine().getErr(), json)) {
-      try (TreeLoader loader = new TreeLoader(NativePath.of(directory), overwrite, progress)) {
+      try (TreeLoader loader = new TreeLoader(NativeText.of(directory), overwrite, progress)) {
         if (archive.toString().equals("-")) {
           loader.load(new FileInputStream(FileDescriptor.in).getChannel(), sourceOf(STDIN));
         } else {
@@ -105,7 +106,7 @@ final class LoadCommand implements Callable<Integer> {
       String some =
           present.stream()
               .limit(MOST_SHOWN)
-              .map(NativePath::text)
+              .map(NativeText::shown)
               .collect(Collectors.joining(", "));
       throw new CommandException(
           "%s has %,d files of the archive already, and nothing was loaded: %s%s: --overwrite replaces"

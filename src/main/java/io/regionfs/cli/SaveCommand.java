@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.TreeSaver;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.posix.NativeText;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -64,7 +65,7 @@ final class SaveCommand implements Callable<Integer> {
     boolean piped = archive.toString().equals("-");
     Progress progress = new Progress();
     try (ArchiveReport report = new ArchiveReport(progress, err, json)) {
-      try (TreeSaver saver = new TreeSaver(NativePath.of(directory), progress)) {
+      try (TreeSaver saver = new TreeSaver(NativeText.of(directory), progress)) {
         if (piped) {
           saver.save(new FileOutputStream(FileDescriptor.out).getChannel(), null);
         } else {
@@ -88,7 +89,7 @@ final class SaveCommand implements Callable<Integer> {
       return;
     }
     try (ArchiveFile file = ArchiveFile.create(archive, overwrite)) {
-      saver.save(file.channel(), NativePath.of(file.part()));
+      saver.save(file.channel(), NativeText.of(file.part()));
       file.complete();
     }
   }

@@ -10,7 +10,7 @@ import io.regionfs.admin.QuotaMessages;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.FsException;
 import io.regionfs.monitor.ActivityReport;
-import java.nio.charset.StandardCharsets;
+import io.regionfs.posix.NativeText;
 import java.util.List;
 import java.util.Objects;
 import org.slf4j.Logger;
@@ -61,7 +61,7 @@ record UserView(
                 quota ->
                     quota.directory() == null
                         ? uid.equals(quota.user())
-                        : paths.maySee(bytes(quota.directory().substring(prefix))))
+                        : paths.maySee(NativeText.of(quota.directory().substring(prefix))))
             .toList());
   }
 
@@ -81,7 +81,8 @@ record UserView(
       List<ActivityReply.FileUse> files, UserPaths paths) {
     try {
       return files.stream()
-          .filter(file -> file.path() != null && paths.maySee(bytes(file.path()), file.inode()))
+          .filter(
+              file -> file.path() != null && paths.maySee(NativeText.of(file.path()), file.inode()))
           .toList();
     } catch (FsException e) {
       LOG.debug("The rights to the busiest files are not known", e);
@@ -92,15 +93,12 @@ record UserView(
   private static List<CacheUse> visibleCaches(ActivityReply all, UserPaths paths) {
     try {
       return all.caches().stream()
-          .filter(cache -> cache.directory() == null || paths.maySee(bytes(cache.directory())))
+          .filter(
+              cache -> cache.directory() == null || paths.maySee(NativeText.of(cache.directory())))
           .toList();
     } catch (FsException e) {
       LOG.debug("The rights to the directories of caches are not known", e);
       return List.of();
     }
-  }
-
-  private static String bytes(String path) {
-    return new String(path.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
   }
 }

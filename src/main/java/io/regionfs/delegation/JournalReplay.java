@@ -35,22 +35,10 @@ public final class JournalReplay {
    * journal.
    *
    * @param askBackups has hosts send their replicas of the journal; false if one has not answered
-   * @return whether there were any commands. The node then has to join again, because they open
-   *     files that nobody uses any more.
-   */
-  public static boolean run(
-      Service service,
-      NodeId node,
-      List<Path> journal,
-      OwnRegions regions,
-      Predicate<List<NodeId>> askBackups)
-      throws IOException {
-    return run(service, node, journal, regions, askBackups, () -> {});
-  }
-
-  /**
    * @param beforeReturn runs when the service has the commands, and no other node can use the
    *     directories yet
+   * @return whether there were any commands. The node then has to join again, because they open
+   *     files that nobody uses any more.
    */
   public static boolean run(
       Service service,

@@ -10,12 +10,12 @@ import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import io.regionfs.proto.CacheRecord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -48,7 +48,7 @@ final class OriginDirectory {
   private final Credentials reader;
 
   OriginDirectory(CacheRecord cache) {
-    this.top = bytesOf(cache.getOrigin());
+    this.top = NativeText.of(cache.getOrigin());
     this.reader = Messages.credentials(cache.getReader());
   }
 
@@ -63,10 +63,6 @@ final class OriginDirectory {
   @FunctionalInterface
   private interface DescriptorUse<T> {
     T with(int descriptor) throws IOException;
-  }
-
-  static String bytesOf(String text) {
-    return new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
   }
 
   static String join(String directory, String name) {
@@ -103,7 +99,7 @@ final class OriginDirectory {
 
   /** The same for messages. */
   String shown(String path) {
-    return new String(absolute(path).getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+    return NativeText.shown(absolute(path));
   }
 
   /** The origin itself. Fails unless the user may list it. */

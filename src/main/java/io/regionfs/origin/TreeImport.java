@@ -11,6 +11,7 @@ import io.regionfs.model.Name;
 import io.regionfs.origin.OriginDirectory.Found;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.MountTable;
+import io.regionfs.posix.NativeText;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
@@ -61,7 +62,7 @@ final class TreeImport {
   private final Set<String> barred =
       MountTable.now().mounts().stream()
           .filter(OriginIdentity::isBarred)
-          .map(mount -> OriginDirectory.bytesOf(mount.mountPoint().toString()))
+          .map(mount -> NativeText.of(mount.mountPoint().toString()))
           .collect(Collectors.toSet());
 
   @GuardedBy("this")

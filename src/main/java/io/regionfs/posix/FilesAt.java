@@ -128,7 +128,7 @@ public final class FilesAt {
     try {
       return open(AT_FDCWD, path, LibC.O_RDONLY | LibC.O_DIRECTORY, 0);
     } catch (SystemCallException e) {
-      String text = new String(path.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+      String text = NativeText.shown(path);
       throw new SystemCallException(e.errno(), text + ": " + e.getMessage());
     }
   }

@@ -109,7 +109,6 @@ public record MountTable(List<Mount> mounts) {
       }
       bytes.append(c);
     }
-    return new String(
-        bytes.toString().getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+    return NativeText.shown(bytes.toString());
   }
 }

@@ -177,7 +177,12 @@ final class DelegatingCluster implements AutoCloseable {
       List<Path> journal = List.of(directory.resolve(name + ".0"), directory.resolve(name + ".1"));
       memory().listener = file -> regions.put(file, journalBytes());
       if (JournalReplay.run(
-          metadata.delegationService(), membership.node(), journal, memory(), hosts -> true)) {
+          metadata.delegationService(),
+          membership.node(),
+          journal,
+          memory(),
+          hosts -> true,
+          () -> {})) {
         membership.joinAgain();
       }
       LocalDirectories directories =

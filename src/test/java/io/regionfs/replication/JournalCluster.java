@@ -224,7 +224,8 @@ final class JournalCluster implements AutoCloseable {
           id(),
           journal,
           ReplicationOfTests.regions(memory),
-          to -> JournalSessions.askToSend(backups, id(), to))) {
+          to -> JournalSessions.askToSend(backups, id(), to),
+          () -> {})) {
         membership.joinAgain();
       }
       replicator = process.add("replicator", new Replicator(memory, backups, homes, held));

@@ -6,9 +6,8 @@ import io.regionfs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidEntry;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
 import io.regionfs.model.Name;
+import io.regionfs.posix.KernelRelease;
 import io.regionfs.posix.Memory;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -68,12 +67,9 @@ public final class KernelNotifier implements AutoCloseable {
    * leaves them cached. The correction is in 7.2, and only in some updates of the releases between.
    */
   static boolean canDropAbsentNames(String release) {
-    Matcher numbers = Pattern.compile("(\\d{1,4})\\.(\\d{1,3})").matcher(release);
-    if (!numbers.lookingAt()) {
-      return false;
-    }
-    int version = 1000 * Integer.parseInt(numbers.group(1)) + Integer.parseInt(numbers.group(2));
-    return version < 6_019 || version >= 7_002;
+    return KernelRelease.parse(release)
+        .filter(one -> !one.isAtLeast(6, 19) || one.isAtLeast(7, 2))
+        .isPresent();
   }
 
   /**

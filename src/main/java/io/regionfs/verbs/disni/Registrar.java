@@ -3,6 +3,7 @@ package io.regionfs.verbs.disni;
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.IbvPd;
 import com.ibm.disni.verbs.impl.NatObject;
+import io.regionfs.posix.KernelRelease;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceLimits;
@@ -10,8 +11,6 @@ import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.device.MemoryLock;
 import io.regionfs.verbs.soft.SoftDevice;
 import java.io.IOException;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +28,6 @@ import org.jspecify.annotations.Nullable;
  *     process
  */
 record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean takesAddresses) {
-  private static final Pattern RELEASE = Pattern.compile("([0-9]{1,4})\\.([0-9]{1,4})");
   private static final int LOCAL_WRITE = IbvMr.IBV_ACCESS_LOCAL_WRITE;
   private static final int REMOTE_READ = LOCAL_WRITE | IbvMr.IBV_ACCESS_REMOTE_READ;
   private static final int REMOTE_WRITE = REMOTE_READ | IbvMr.IBV_ACCESS_REMOTE_WRITE;
@@ -46,12 +44,9 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
    * @param release such as 6.1.0-13-amd64
    */
   static boolean isAtLeast(@Nullable String release, int major, int minor) {
-    Matcher numbers = RELEASE.matcher(String.valueOf(release));
-    if (!numbers.lookingAt()) {
-      return false;
-    }
-    int first = Integer.parseInt(numbers.group(1));
-    return first > major || (first == major && Integer.parseInt(numbers.group(2)) >= minor);
+    return KernelRelease.parse(String.valueOf(release))
+        .filter(one -> one.isAtLeast(major, minor))
+        .isPresent();
   }
 
   /** The same for another protection domain. */

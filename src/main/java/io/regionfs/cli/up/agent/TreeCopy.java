@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.meta.Metadata;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedInputStream;
@@ -106,7 +107,7 @@ public final class TreeCopy {
     List<String> directories = new ArrayList<>();
     List<String> caches = new ArrayList<>();
     String skipped = "/"; // find prints the contents of a directory right after it
-    int top = FilesAt.openDirectory(bytes(source.directory()));
+    int top = FilesAt.openDirectory(NativeText.of(source.directory()));
     try (InputStream in = new BufferedInputStream(find.getInputStream())) {
       for (String line = record(in); !line.isEmpty(); line = record(in)) {
         progress.addAndGet(line.length());
@@ -116,7 +117,7 @@ public final class TreeCopy {
           continue;
         }
         if (fields[0].equals("d") && source.withoutCaches() && isCache(top, name)) {
-          caches.add(source.directory() + text(name.substring(1)));
+          caches.add(source.directory() + NativeText.shown(name.substring(1)));
           skipped = name + "/";
         } else if (fields[0].equals("d")) {
           directories.add(name);
@@ -159,14 +160,6 @@ public final class TreeCopy {
     } catch (SystemCallException e) {
       return false; // copying it fails, too, and says why
     }
-  }
-
-  static String bytes(String text) {
-    return new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
-  }
-
-  static String text(String bytes) {
-    return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
   }
 
   private static String record(InputStream in) throws IOException {

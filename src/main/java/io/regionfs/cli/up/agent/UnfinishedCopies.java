@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -56,7 +57,7 @@ final class UnfinishedCopies implements AutoCloseable {
               FilesAt.AT_FDCWD, target(temporaryName(name)), FilesAt.AT_FDCWD, target(name), true);
         }
       } catch (SystemCallException e) {
-        failure = TreeCopy.text(target(name)) + ": " + e.getMessage();
+        failure = NativeText.shown(target(name)) + ": " + e.getMessage();
       }
       progress.run();
     }
@@ -66,11 +67,11 @@ final class UnfinishedCopies implements AutoCloseable {
   }
 
   private String target(String name) {
-    return TreeCopy.bytes(request.to()) + name.substring(1);
+    return NativeText.of(request.to()) + name.substring(1);
   }
 
   private boolean isComplete(String name) {
-    String original = TreeCopy.bytes(request.from()) + name.substring(1);
+    String original = NativeText.of(request.from()) + name.substring(1);
     String copy = target(temporaryName(name));
     try {
       FileStat stat = FilesAt.stat(original);
