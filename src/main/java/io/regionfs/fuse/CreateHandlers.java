@@ -71,6 +71,7 @@ final class CreateHandlers {
       found = fileSystem.lookup(in.node(), in.name(Create.NAME));
       if (found.type() == FileType.DIRECTORY) {
         fileSystem.forgotten(found.inode(), 1); // the kernel does not hear of this lookup
+        throw new FsException(Errno.EISDIR, "made by another host meanwhile", refusal);
       }
       if (rights == null
           || found.type() != FileType.FILE

@@ -113,9 +113,11 @@ final class EstaleRetries {
       return refusal;
     }
     Retry retry = current(in.thread());
-    boolean again = retry != null && retry.opcode == opcode && !retry.done;
+    boolean again =
+        (retry != null && retry.opcode == opcode && !retry.done) || calls.isRepeating(in.thread());
     if (again && in.thread() != 0 && (isAboutNames(opcode) || isDirectory(in.node()))) {
       done(in.thread(), opcode);
+      calls.end(in.thread());
       return refusal;
     }
     begin(in.thread(), opcode);
@@ -223,9 +225,17 @@ final class EstaleRetries {
   /** The attributes of a name in the directory that the request is about. */
   Attributes lookup(Request in, Name name) {
     Retry retry = current(in.thread());
-    return retry == null
-        ? fileSystem.lookup(in.node(), name)
-        : lookupToUse(in.thread(), retry, in.node(), name);
+    return noted(
+        retry == null
+            ? fileSystem.lookup(in.node(), name)
+            : lookupToUse(in.thread(), retry, in.node(), name));
+  }
+
+  private Attributes noted(Attributes inode) {
+    if (inode.type() == FileType.DIRECTORY) {
+      directories.lazySet(slot(inode.inode()), inode.inode().value());
+    }
+    return inode;
   }
 
   /** For a LOOKUP of a name that is absent: the file that was {@link #reserve}d, or null. */
@@ -302,11 +312,7 @@ final class EstaleRetries {
   /** The attributes of the inode that the request is about. */
   Attributes attributes(Request in) {
     try {
-      Attributes attributes = fileSystem.attributes(in.node());
-      if (attributes.type() == FileType.DIRECTORY) {
-        directories.lazySet(slot(in.node()), in.node().value());
-      }
-      return attributes;
+      return noted(fileSystem.attributes(in.node()));
     } catch (FsException e) {
       Retry retry = lastFound(in, e);
       if (retry == null || retry.found == null) {

@@ -118,9 +118,7 @@ final class PathWalks {
         long now = System.nanoTime();
         restarts.values().removeIf(old -> old.end - now < 0);
         restarts.put(thread, new Restart(directory, now + RepeatedCalls.LONGEST.toNanos()));
-        if (OPENS.contains(SystemCall.of(thread).number())) {
-          retries.restarts(thread);
-        }
+        retries.restarts(thread);
       }
       throw e;
     }

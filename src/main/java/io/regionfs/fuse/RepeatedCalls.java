@@ -53,8 +53,12 @@ final class RepeatedCalls {
   /** A request of the thread has got another answer than ESTALE. */
   void answered(int thread, int opcode) {
     if (!calls.isEmpty() && endsCall(opcode)) {
-      calls.remove(thread);
+      end(thread);
     }
+  }
+
+  void end(int thread) {
+    calls.remove(thread);
   }
 
   private static boolean endsCall(int opcode) {

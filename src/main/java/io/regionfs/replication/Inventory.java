@@ -69,7 +69,7 @@ public final class Inventory implements AutoCloseable {
   public void take() {
     take(FIRST_PAUSE_MILLIS);
     if (!lost.isEmpty()) {
-      LOG.warn("This host has lost its bytes of {} files", lost.size());
+      LOG.warn("This host has lost its bytes, or its copies, of {} files", lost.size());
     }
   }
 

@@ -76,10 +76,10 @@ final class Migration {
    */
   void run(Set<InodeId> arriving) {
     TakeOverProgress.Builder result = TakeOverProgress.newBuilder().setFinished(true);
-    boolean alone = arriving.add(inode);
+    boolean alone = awaitTurn(arriving);
     try {
       if (!alone) {
-        throw new FsException(Errno.EBUSY, "the file is being moved already");
+        throw new FsException(Errno.EINTR, "the target is being unmounted");
       }
       long size = migrate();
       result.setSize(size).setCopied(size);
@@ -96,6 +96,17 @@ final class Migration {
       }
     }
     progress = result.build();
+  }
+
+  /** An earlier move of the file goes on after its command has ended. False: interrupted. */
+  private boolean awaitTurn(Set<InodeId> arriving) {
+    while (!arriving.add(inode)) {
+      if (Thread.currentThread().isInterrupted()) {
+        return false;
+      }
+      LockSupport.parkNanos(PAUSE_NANOS);
+    }
+    return true;
   }
 
   /** Returns how many of the file's bytes belong to the part. */

@@ -14,10 +14,12 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.RequestProgress;
 import io.regionfs.testing.TimedOut;
+import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.FutureTask;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -85,6 +87,18 @@ class ResyncTest {
       from = to;
       to = former;
     }
+  }
+
+  @Test
+  void aSecondMoveToTheSameHostWaitsForTheFirst() throws Exception {
+    write(0, 24 * MIB);
+    FutureTask<String> first = new FutureTask<>(() -> cluster.move(file.inode, alpha, beta));
+    DaemonThreads.start(first, "first-move");
+
+    String second = cluster.move(file.inode, alpha, beta);
+
+    assertThat(List.of(first.get(), second)).contains("").isSubsetOf("", "GONE");
+    file.check(beta);
   }
 
   @Test

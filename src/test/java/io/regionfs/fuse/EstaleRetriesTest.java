@@ -78,6 +78,7 @@ class EstaleRetriesTest {
       assertThat(told(byNumber, gone)).as("opcode %s", byNumber).isEqualTo(Errno.ESTALE);
     }
     for (int inDirectory : new int[] {6, 8, 9, 10, 11, 12, 13, 35, 45}) {
+      call = new SystemCall(inDirectory, 0, 0, 0);
       assertThat(told(inDirectory, gone)).as("opcode %s", inDirectory).isEqualTo(Errno.ESTALE);
       assertThat(told(inDirectory, gone + 1)).as("again").isEqualTo(Errno.ENOENT);
       assertThat(told(inDirectory, gone)).as("another call").isEqualTo(Errno.ESTALE);
@@ -104,6 +105,16 @@ class EstaleRetriesTest {
     assertThat(kept).containsExactly(file);
     retries.done(RequestBuilder.PID, 14);
     assertThat(retries.mayRestart(RequestBuilder.PID)).isTrue();
+  }
+
+  @Test
+  void aDirectoryThatIsGoneDuringARepeatedCallIsAbsent() {
+    InodeId directory = directory("d");
+    assertThat(retries.lookup(request(1, ROOT), Name.of("d")).inode()).isEqualTo(directory);
+    assertThat(told(14, 99)).isEqualTo(Errno.ESTALE);
+    fileSystem.rmdir(InodeId.ROOT, Name.of("d"));
+
+    assertThat(told(3, directory.value())).isEqualTo(Errno.ENOENT);
   }
 
   @Test
