@@ -34,6 +34,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Converts between protobuf messages and values of the model. */
@@ -140,11 +141,21 @@ public final class Messages {
   }
 
   public static List<NodeId> nodes(List<Integer> numbers) {
-    return numbers.isEmpty() ? List.of() : numbers.stream().map(NodeId::new).toList();
+    return mapped(numbers, NodeId::new);
   }
 
   public static List<Integer> numbers(List<NodeId> nodes) {
-    return nodes.isEmpty() ? List.of() : nodes.stream().map(NodeId::value).toList();
+    return mapped(nodes, NodeId::value);
+  }
+
+  /** Streams would slow down each stat of a file with a backup. */
+  private static <A, B> List<B> mapped(List<A> list, Function<A, B> map) {
+    return switch (list.size()) {
+      case 0 -> List.of();
+      case 1 -> List.of(map.apply(list.get(0)));
+      case 2 -> List.of(map.apply(list.get(0)), map.apply(list.get(1)));
+      default -> list.stream().map(map).toList();
+    };
   }
 
   /** EPROTO for a type that this version does not know. */

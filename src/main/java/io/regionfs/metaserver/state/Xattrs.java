@@ -33,6 +33,9 @@ final class Xattrs {
   /** The largest number of attributes of one inode. All their names fit into one message. */
   private static final int MAX_COUNT = 4096;
 
+  /** Among so many names, testing for equality is faster than a search. Each stat does several. */
+  private static final int FEW = 8;
+
   private static final Comparator<ByteString> ORDER =
       ByteString.unsignedLexicographicalComparator();
 
@@ -57,8 +60,16 @@ final class Xattrs {
   }
 
   @Nullable ByteString get(ByteString name) {
-    int at = find(name);
-    return at < 0 ? null : values[at];
+    if (names.length > FEW) {
+      int at = find(name);
+      return at < 0 ? null : values[at];
+    }
+    for (int i = 0; i < names.length; i++) {
+      if (names[i].equals(name)) {
+        return values[i];
+      }
+    }
+    return null;
   }
 
   List<ByteString> names() {
