@@ -116,6 +116,7 @@ public final class Chaos {
   private void checkGrowth(List<Processes.Holding> before)
       throws IOException, InterruptedException, TimeoutException {
     long end = System.nanoTime() + commands.patience(Duration.ofSeconds(30)).toNanos();
+    processes.trim();
     List<String> growth = processes.growth(before);
     while (!growth.isEmpty() && System.nanoTime() - end < 0) {
       Thread.sleep(500);

@@ -23,7 +23,7 @@ final class Processes {
           "threads", 24L,
           "descriptors", 48L,
           "connections", 24L,
-          "keys", 64L);
+          "buffer_keys", 64L);
 
   private static final Duration MINUTE = Duration.ofMinutes(1);
 
@@ -110,6 +110,16 @@ final class Processes {
           });
     }
     return growth;
+  }
+
+  /** Has the C library give back freed memory, which would look like a leak. */
+  void trim() throws IOException, InterruptedException {
+    for (String host : hosts) {
+      Commands.Result pid = commands.cluster("pid", host);
+      if (pid.isDone()) {
+        var unused = commands.run(MINUTE, "jcmd", pid.text(), "System.trim_native_heap");
+      }
+    }
   }
 
   /** Writes what all their threads do to files beside the ledgers. */
