@@ -67,7 +67,8 @@ SECTIONS = (
         "sequential_read_direct": "the same with `O_DIRECT`",
         "sequential_write": "sequential remote writes, throughput to `iperf3`",
         "random_read_4k": "random read of 4 KiB, time to a local read plus a bare RDMA read",
-        "truncate_1TiB": "truncate a file to 1 TiB"}),
+        "truncate_1TiB": "truncate a file to 1 TiB",
+        "idle_node": "memory of an idle node"}),
     Section("mapping", "Local files and mappings", {
         **{f"home_{kind}_{block}": f"{text.format(size)}, rate to tmpfs"
            for kind, text in (("read", "local `pread` of {}"), ("write", "local `pwrite` of {}"),
@@ -114,7 +115,6 @@ SECTIONS = (
         "stat_in_node": "`stat` from the node's cache, time to C on libfuse3",
         "creates_replicated": "files created by 8 programs on 2 hosts",
         "fail_over": "pause when the leader is killed",
-        "idle_node": "memory of an idle node",
         "idle_replica": "memory of an idle metadata replica"}),
     Section("changes", "Metadata throughput", {
         "changes": "commits of 64 callers, rate to the bare Raft engine",
