@@ -20,6 +20,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import traceback
 from collections.abc import Callable, Iterator
@@ -28,6 +29,7 @@ from pathlib import Path
 REGIONFS = str(Path(__file__).resolve().parents[1] / "regionfs")
 PATIENCE = 120
 PAGE = 4096
+LARGE = 1 << 20
 
 # A program prepares, and then yields after each step. It gets its own host's mount, and the other's.
 Program = Callable[[Path, Path], Iterator[None]]
@@ -295,9 +297,20 @@ def pause_of(work: Path, mount: Path, restart: Callable[[], object]) -> float:
     return float(longest.value)
 
 
+def kill_during_large_write(node: int, file: int) -> None:
+    """No other program writes as much at once, so the kernel copies to memory that the node has not used yet."""
+    block = random.randbytes(LARGE)
+    killer = threading.Timer(random.uniform(0.0001, 0.0003), os.kill, (node, signal.SIGKILL))
+    killer.start()
+    expect(os.pwrite(file, block, 0), LARGE)
+    killer.join()
+    expect(os.pread(file, LARGE, 0), block)
+
+
 def hurt(options: argparse.Namespace, work: Path, workers: list[Worker]) -> None:
     a, b = work / "a", work / "b"
     made_at(b, "turns", bytes(PAGE))
+    overwritten = os.open(a / made_at(b, "overwritten", bytes(LARGE)), os.O_RDWR | os.O_DIRECT)
     workers += [Worker(name, program, (a, b), options.rest) for name, program in ON_A.items()]
     workers += [Worker(name, program, (b, a), options.rest) for name, program in ON_B.items()]
     await_steps(workers)
@@ -307,7 +320,7 @@ def hurt(options: argparse.Namespace, work: Path, workers: list[Worker]) -> None
     for fault in faults:
         time.sleep(random.uniform(1, 1.5))
         if fault == "kill":
-            pause = pause_of(work, a, lambda: os.kill(node_of(work, a), signal.SIGKILL))
+            pause = pause_of(work, a, lambda: kill_during_large_write(node_of(work, a), overwritten))
         else:
             pause = pause_of(work, a, lambda: run(REGIONFS, "restart", a))
         print(f"{fault}: a pause of {pause:.2f} s", flush=True)

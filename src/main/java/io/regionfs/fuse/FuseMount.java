@@ -1,6 +1,7 @@
 package io.regionfs.fuse;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.activity.MountActivity;
 import io.regionfs.fuse.cache.KernelCaches;
@@ -29,6 +30,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -63,6 +65,7 @@ public final class FuseMount implements AutoCloseable {
   /** A connection whose INIT has been answered. */
   private record Connection(int fd, String device, TransportChoice transport, Runnable close) {}
 
+  @SuppressWarnings("MustBeClosedChecker") // each thread closes its buffers
   private FuseMount(
       Path mountPoint,
       Connection connection,
@@ -87,12 +90,12 @@ public final class FuseMount implements AutoCloseable {
     if (options.pageCache()) {
       service.pageCache().enable();
     }
+    this.handover = new MountHandover(fd, service, records, transport.transport());
+    IntFunction<TransferBuffer> buffers = bytes -> handover.prepared(fileSystem.newBuffer(bytes));
     this.requestLoop =
         channel instanceof StoppableChannel rings
-            ? new RingRequestLoop(
-                fd, rings, mountPoint, service, fileSystem::newBuffer, clock, threads)
-            : new DeviceRequestLoop(channel, service, fileSystem::newBuffer, clock, threads);
-    this.handover = new MountHandover(fd, service, records, transport.transport());
+            ? new RingRequestLoop(fd, rings, mountPoint, service, buffers, clock, threads)
+            : new DeviceRequestLoop(channel, service, buffers, clock, threads);
   }
 
   /**

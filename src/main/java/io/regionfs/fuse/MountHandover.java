@@ -1,8 +1,10 @@
 package io.regionfs.fuse;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.fuse.transport.DeviceChannel;
 import io.regionfs.fuse.transport.Transport;
+import io.regionfs.posix.PageTables;
 import io.regionfs.restart.ConnectionHolder;
 import io.regionfs.restart.MountRecords;
 import java.io.IOException;
@@ -30,6 +32,8 @@ public final class MountHandover {
   private final RequestService service;
   private final MountRecords records;
   private final Transport transport;
+
+  /** Null unless crashes are expected. */
   private volatile @Nullable Duration cacheTime;
 
   @GuardedBy("this")
@@ -66,6 +70,18 @@ public final class MountHandover {
     long unused = service.caches().limitTo(CACHE_TIME);
     records.cacheTime(CACHE_TIME.plus(TWO_TICKS));
     service.notices().isolate(fd);
+  }
+
+  /**
+   * Prepares a buffer for requests. If the process is killed while the kernel copies a request into
+   * a page that is not present, the kernel fails the request instead of keeping it for the next
+   * process. Source: fuse_copy_fill in fs/fuse/dev.c.
+   */
+  TransferBuffer prepared(TransferBuffer buffer) {
+    if (cacheTime != null) {
+      PageTables.populateForWriting(buffer.address(), buffer.capacity());
+    }
+    return buffer;
   }
 
   synchronized void guard(String device) {

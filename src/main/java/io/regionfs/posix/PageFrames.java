@@ -13,7 +13,6 @@ public final class PageFrames implements AutoCloseable {
 
   private static final LibC C = LibC.INSTANCE;
   private static final long SYS_MINCORE = Architecture.choose(27, 232);
-  private static final int MADV_POPULATE_READ = 22;
   private static final long PRESENT = 1L << 63;
   private static final long FRAME = (1L << 55) - 1;
   private static final int PAGES_PER_CALL = 4096;
@@ -43,7 +42,7 @@ public final class PageFrames implements AutoCloseable {
       }
       long part = frames(at, pages);
       if (part == INCOMPLETE) { // the file has the pages, but this mapping has not touched them
-        C.madvise(at, (long) pages * pageBytes, MADV_POPULATE_READ);
+        PageTables.populateForReading(at, (long) pages * pageBytes);
         part = frames(at, pages);
       }
       sum = sum * ODD_MULTIPLIER + part;

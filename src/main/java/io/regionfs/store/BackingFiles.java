@@ -20,7 +20,6 @@ public final class BackingFiles {
 
   private static final int EMFILE = 24;
   private static final int MADV_HUGEPAGE = 14;
-  private static final int MADV_POPULATE_WRITE = 23;
 
   private final Path directory;
   private final boolean makesHugePages;
@@ -126,7 +125,7 @@ public final class BackingFiles {
       }
       boolean done =
           C.madvise(address, bytes, MADV_HUGEPAGE) == 0
-              && C.madvise(address, bytes, MADV_POPULATE_WRITE) == 0;
+              && C.madvise(address, bytes, LibC.MADV_POPULATE_WRITE) == 0;
       C.munmap(address, bytes);
       if (!done) {
         return;

@@ -17,7 +17,6 @@ import java.util.concurrent.ConcurrentMap;
  * touched. If any other page was touched, tmpfs would allocate it without asking the budget.
  */
 final class RegionMemory {
-  private static final int MADV_POPULATE_WRITE = 23;
   private static final int MADV_COLLAPSE = 25;
 
   /** The shortest range that {@link #exposeNeighbours} exposes. */
@@ -315,7 +314,7 @@ final class RegionMemory {
    */
   private static void populate(MappedChunk piece, long from, long to) {
     long address = piece.addressOf(from);
-    if (LibC.INSTANCE.madvise(address, to - from, MADV_POPULATE_WRITE) != 0) {
+    if (LibC.INSTANCE.madvise(address, to - from, LibC.MADV_POPULATE_WRITE) != 0) {
       // Kernels before 5.14 do not know MADV_POPULATE_WRITE.
       for (long at = address; at < address + to - from; at += Pages.BYTES) {
         Memory.putByte(at, (byte) 0);
@@ -338,7 +337,8 @@ final class RegionMemory {
           start,
           end,
           (piece, a, b) ->
-              done[0] = LibC.INSTANCE.madvise(piece.addressOf(a), b - a, MADV_POPULATE_WRITE) == 0);
+              done[0] =
+                  LibC.INSTANCE.madvise(piece.addressOf(a), b - a, LibC.MADV_POPULATE_WRITE) == 0);
       if (!done[0]) {
         return at;
       }

@@ -5,6 +5,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.PageTables;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -177,6 +178,10 @@ public final class Reply implements ReadSink, AutoCloseable {
   public void accept(long address, int length) {
     header(Header.BYTES + length, 0);
     dataBytes = length;
+    if (length > 0 && (staging == null || address != staging.address())) {
+      // A page fault while the kernel copies would give EIO if this process were killed then.
+      PageTables.populateForReading(address, length);
+    }
     Memory.putLong(vectors, message);
     Memory.putLong(vectors + 8, Header.BYTES);
     Memory.putLong(vectors + VECTOR_BYTES, address);

@@ -1,0 +1,24 @@
+package io.regionfs.posix;
+
+/**
+ * Enters pages into this process's page tables, so that using them causes no fault. A kernel before
+ * 5.14 does nothing, and a bad range is left to whoever uses it. Source: madvise(2).
+ */
+public final class PageTables {
+  private static final long PAGE_BYTES = Memory.pageBytes();
+
+  private PageTables() {}
+
+  public static void populateForReading(long address, long bytes) {
+    populate(address, bytes, LibC.MADV_POPULATE_READ);
+  }
+
+  public static void populateForWriting(long address, long bytes) {
+    populate(address, bytes, LibC.MADV_POPULATE_WRITE);
+  }
+
+  private static void populate(long address, long bytes, int advice) {
+    long start = address & -PAGE_BYTES;
+    int unused = LibC.INSTANCE.madvise(start, address + bytes - start, advice);
+  }
+}
