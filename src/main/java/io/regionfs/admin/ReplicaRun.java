@@ -9,8 +9,10 @@ import java.util.function.LongConsumer;
 
 /** Has hosts fetch or evict the cached replicas of files. Each host goes on at its own pace. */
 public final class ReplicaRun {
-  /** How many files a host is asked for at a time. */
-  private static final int TOGETHER = 1_000;
+  /** Limits of how many files a host is asked for at a time. Each answer lists them all. */
+  private static final int FEWEST_TOGETHER = 128;
+
+  private static final int MOST_TOGETHER = 1_000;
 
   private final ControlClient node;
   private final ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> command;
@@ -72,6 +74,7 @@ public final class ReplicaRun {
     private final Map<String, Failure> failures = new LinkedHashMap<>();
     private List<File> asked = new ArrayList<>();
     private int next;
+    private int together = FEWEST_TOGETHER;
     private long laterBytes = sizeOf(files);
     private long done;
     private long bytes;
@@ -82,7 +85,7 @@ public final class ReplicaRun {
     }
 
     ReplicaMessages.Files request() {
-      while (asked.size() < TOGETHER && next < files.size()) {
+      while (asked.size() < together && next < files.size()) {
         laterBytes -= files.get(next).size();
         asked.add(files.get(next++));
       }
@@ -98,6 +101,8 @@ public final class ReplicaRun {
         for (int i = 0; i < answered.size(); i++) {
           take(answered.get(i), report.files().get(i));
         }
+        int finished = answered.size() - asked.size();
+        together = Math.max(FEWEST_TOGETHER, Math.min(MOST_TOGETHER, 2 * finished));
         return;
       }
       answered.forEach(file -> failed(file, report.error()));

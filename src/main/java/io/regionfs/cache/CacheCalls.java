@@ -41,7 +41,7 @@ public final class CacheCalls {
 
   /** Whether {@link #answer} returns at once, so that the transport's thread can call it. */
   public static boolean isQuick(CacheCall call) {
-    return call.hasWant() || call.hasJoin() || call.hasLoad();
+    return call.hasWant() || call.hasJoin() || call.hasJoinAll() || call.hasLoad();
   }
 
   /** Never waits for another host. Fails with an {@link FsException}, here or in the result. */
@@ -65,6 +65,8 @@ public final class CacheCalls {
         }
         reply.addAllHolders(files.peers().tracker().join(call.getJoin()));
       }
+      case JOIN_ALL ->
+          reply.addAllHolders(files.peers().tracker().joinAll(call.getJoinAll().getReplicasList()));
       case WATCH -> audit.departures().watchedBy(new NodeId(call.getWatch()));
       case LEAVE -> audit.departures().left(new NodeId(call.getLeave()));
       case ANNOUNCE -> call.getAnnounce().getReplicasList().forEach(files.peers().tracker()::note);

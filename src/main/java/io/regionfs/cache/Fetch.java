@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.proto.CachedAt;
 import io.regionfs.store.CachedReplica;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -53,6 +54,11 @@ final class Fetch {
     this.upstream = upstream;
     this.threads = threads;
     this.ended = ended;
+  }
+
+  /** See {@link Upstream#joined}. */
+  void joined(List<CachedAt> holders) {
+    upstream.joined(holders);
   }
 
   /** Completes when the replica has the range, or was evicted. Does not wait. */

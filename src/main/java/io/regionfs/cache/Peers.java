@@ -90,11 +90,16 @@ final class Peers {
 
   /** The tracker of a file that has an origin. Each host gets files in proportion to its memory. */
   NodeId keeperOf(InodeId file) {
-    return metadata.recentNodes().stream()
-        .filter(ClusterNode::isLender)
-        .max(Comparator.comparingDouble(host -> weightedRank(file, host)))
-        .map(ClusterNode::id)
-        .orElse(self);
+    NodeId keeper = self;
+    double best = Double.NEGATIVE_INFINITY;
+    for (ClusterNode host : metadata.recentNodes()) {
+      double rank = weightedRank(file, host);
+      if (host.isLender() && rank > best) {
+        keeper = host.id();
+        best = rank;
+      }
+    }
+    return keeper;
   }
 
   private static double weightedRank(InodeId file, ClusterNode host) {
@@ -135,6 +140,43 @@ final class Peers {
     } catch (FsException e) {
       failed(host, e);
     }
+    return others(holders, living);
+  }
+
+  /**
+   * Joins for several replicas, with one call to each tracker, which loads nothing. Files whose
+   * tracker is silent are left out.
+   */
+  Map<InodeId, List<CachedAt>> joinAll(List<CachedReplica> replicas) {
+    List<NodeId> living = living();
+    Map<InodeId, List<CachedAt>> holders = new HashMap<>();
+    byTracker(replicas, living)
+        .forEach(
+            (host, own) -> {
+              try {
+                List<CachedAt> named = others(joinAll(host, own), living);
+                own.forEach(one -> holders.put(new InodeId(one.getInode()), ofFile(named, one)));
+              } catch (FsException e) {
+                failed(host, e);
+              }
+            });
+    return holders;
+  }
+
+  private List<CachedAt> joinAll(NodeId host, List<CachedAt> own) {
+    CachedList all = CachedList.newBuilder().addAllReplicas(own).build();
+    return host.equals(self)
+        ? tracker.joinAll(own)
+        : ask(host, CacheCall.newBuilder().setJoinAll(all)).getHoldersList();
+  }
+
+  private static List<CachedAt> ofFile(List<CachedAt> holders, CachedAt file) {
+    return holders.isEmpty()
+        ? holders
+        : holders.stream().filter(one -> one.getInode() == file.getInode()).toList();
+  }
+
+  private List<CachedAt> others(List<CachedAt> holders, List<NodeId> living) {
     return holders.stream()
         .filter(one -> one.getNode() != self.value() && living.contains(new NodeId(one.getNode())))
         .toList();
@@ -142,14 +184,18 @@ final class Peers {
 
   /** Has the trackers remember whole replicas of this host. */
   void announce(List<CachedReplica> replicas) {
-    List<NodeId> living = living();
+    byTracker(replicas, living())
+        .forEach((host, all) -> inBatches(host, all, some -> announce(host, some)));
+  }
+
+  private Map<NodeId, List<CachedAt>> byTracker(List<CachedReplica> replicas, List<NodeId> living) {
     Map<NodeId, List<CachedAt>> byTracker = new HashMap<>();
     for (CachedReplica replica : replicas) {
       byTracker
           .computeIfAbsent(trackerOf(replica.file(), living), host -> new ArrayList<>())
           .add(own(replica.inode(), replica.number()));
     }
-    byTracker.forEach((host, all) -> inBatches(host, all, some -> announce(host, some)));
+    return byTracker;
   }
 
   private void announce(NodeId host, List<CachedAt> replicas) {

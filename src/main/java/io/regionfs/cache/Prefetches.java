@@ -1,5 +1,6 @@
 package io.regionfs.cache;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -8,12 +9,14 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Seal;
 import io.regionfs.proto.CacheOutcome;
 import io.regionfs.proto.CacheReply;
+import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.Prefetch;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.DaemonThreads;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -31,6 +34,9 @@ final class Prefetches implements AutoCloseable {
 
   /** Small files take a few round trips each, so many are fetched at once. */
   private static final int THREADS = 16;
+
+  /** For how many small files of a cache the keepers are asked at once. */
+  private static final int JOINED_TOGETHER = 64;
 
   private static final long ANSWER_MILLIS = 500;
   private static final long ABANDONED_NANOS = TimeUnit.SECONDS.toNanos(15);
@@ -51,11 +57,20 @@ final class Prefetches implements AutoCloseable {
   CompletableFuture<CacheReply> ask(Prefetch prefetch) {
     files.origins().prefetching(prefetch.getBytesLeft());
     List<Task> asked = new ArrayList<>();
+    List<Task> added = new ArrayList<>();
     for (long inode : prefetch.getInodesList()) {
       Task task =
-          tasks.computeIfAbsent(new Key(prefetch.getTicket(), new InodeId(inode)), Task::new);
+          tasks.computeIfAbsent(
+              new Key(prefetch.getTicket(), new InodeId(inode)),
+              key -> {
+                added.add(new Task(key));
+                return added.get(added.size() - 1);
+              });
       task.askedNanos = System.nanoTime();
       asked.add(task);
+    }
+    for (int from = 0; from < added.size(); from += JOINED_TOGETHER) {
+      new Batch(added.subList(from, Math.min(added.size(), from + JOINED_TOGETHER))).start();
     }
     return CompletableFuture.allOf(
             asked.stream().map(task -> task.outcome).toArray(CompletableFuture<?>[]::new))
@@ -76,15 +91,56 @@ final class Prefetches implements AutoCloseable {
     FetchThreads.end(threads);
   }
 
+  /** Tasks whose first one asks the keepers for all that this host will load itself. */
+  private final class Batch {
+    private final List<Task> members;
+
+    @GuardedBy("this")
+    private boolean joined;
+
+    Batch(List<Task> members) {
+      this.members = members;
+    }
+
+    void start() {
+      for (Task task : members) {
+        var unused = task.outcome.completeAsync(() -> task.run(this), threads);
+      }
+    }
+
+    synchronized void join() {
+      boolean first = !joined;
+      joined = true;
+      if (!first || !files.origins().loadsItself()) {
+        return;
+      }
+      try {
+        List<CachedReplica> begun =
+            members.stream().map(Task::beginIfSmall).filter(Objects::nonNull).toList();
+        Map<InodeId, List<CachedAt>> holders = files.peers().joinAll(begun);
+        for (CachedReplica replica : begun) {
+          List<CachedAt> named = holders.get(replica.inode());
+          if (named != null) {
+            files.fetchOf(replica).joined(named);
+          }
+        }
+      } catch (FsException e) {
+        if (e.errno() == Errno.EINTR) {
+          throw e;
+        }
+        LOG.debug("Each file asks its keeper itself: {}", e.getMessage());
+      }
+    }
+  }
+
   private final class Task {
     private final Key key;
-    private final CompletableFuture<CacheOutcome> outcome;
+    private final CompletableFuture<CacheOutcome> outcome = new CompletableFuture<>();
     private volatile long askedNanos = System.nanoTime();
     private volatile @Nullable CachedReplica replica;
 
     Task(Key key) {
       this.key = key;
-      this.outcome = CompletableFuture.supplyAsync(this::run, threads);
     }
 
     CacheOutcome progress() {
@@ -93,19 +149,34 @@ final class Prefetches implements AutoCloseable {
           CacheOutcome.newBuilder().setBytes(filling == null ? 0 : filling.presentBytes()).build());
     }
 
-    private CacheOutcome run() {
+    CacheOutcome run(Batch batch) {
       CacheOutcome.Builder finished = CacheOutcome.newBuilder().setFinished(true);
       try {
-        return finished.setBytes(fetch()).build();
+        return finished.setBytes(fetch(batch)).build();
       } catch (FsException e) {
         LOG.debug("File {} is not prefetched: {}", key.inode, e.getMessage());
         return finished.setError(e.detail()).build();
       }
     }
 
+    /** Begins the replica of a small file of a cache. Null if there is nothing to fetch. */
+    @Nullable CachedReplica beginIfSmall() {
+      Attributes file = metadata.attributes(key.inode);
+      if (!file.hasOrigin() || file.size() == 0 || file.size() > CachedReplica.PIECE_BYTES) {
+        return null;
+      }
+      CachedReplica begun = files.begin(file, key.ticket);
+      replica = begun;
+      return begun == null || begun.isWhole() ? null : begun;
+    }
+
     /** Returns the file's size. */
-    private long fetch() {
+    private long fetch(Batch batch) {
       if (System.nanoTime() - askedNanos > ABANDONED_NANOS) {
+        CachedReplica begun = replica;
+        if (begun != null) {
+          begun.evictIfEmpty();
+        }
         throw new FsException(Errno.ETIMEDOUT, "the command has paused: run it again");
       }
       Attributes file = metadata.attributes(key.inode);
@@ -119,8 +190,14 @@ final class Prefetches implements AutoCloseable {
       if (file.size() == 0 || files.needsNoReplica(file)) {
         return file.size();
       }
-      CachedReplica filling = files.begin(file, key.ticket);
-      replica = filling;
+      if (file.hasOrigin()) {
+        batch.join();
+      }
+      CachedReplica filling = replica;
+      if (filling == null || filling.isEvicted()) {
+        filling = files.begin(file, key.ticket);
+        replica = filling;
+      }
       if (filling != null && !filling.isWhole()) {
         files.fetchOf(filling).complete();
       }

@@ -110,6 +110,25 @@ final class Upstream implements AutoCloseable {
     return true;
   }
 
+  /** The tracker has been asked for several files at once, and has named these holders. */
+  void joined(List<CachedAt> holders) {
+    if (joining.tryLock()) { // or else another thread is asking
+      try {
+        if (candidates == null) {
+          candidates = queueOf(holders);
+        }
+      } finally {
+        joining.unlock();
+      }
+    }
+  }
+
+  private Queue<Peer> queueOf(List<CachedAt> holders) {
+    Queue<Peer> queue = new ConcurrentLinkedQueue<>();
+    holders.forEach(holder -> queue.add(new Peer(holder)));
+    return queue;
+  }
+
   private Queue<Peer> candidates() {
     Queue<Peer> known = candidates;
     if (known != null) {
@@ -123,7 +142,7 @@ final class Upstream implements AutoCloseable {
     try {
       known = candidates;
       if (known == null) {
-        known = new ConcurrentLinkedQueue<>(join().stream().map(Peer::new).toList());
+        known = queueOf(join());
         candidates = known;
       }
       return known;

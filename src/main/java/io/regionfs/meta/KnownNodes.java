@@ -21,7 +21,8 @@ final class KnownNodes {
   private volatile @Nullable Listing listing;
   private volatile long version;
 
-  private record Listing(Map<NodeId, ClusterNode> nodes, long version, long heardNanos) {}
+  private record Listing(
+      Map<NodeId, ClusterNode> nodes, List<ClusterNode> living, long version, long heardNanos) {}
 
   /**
    * @param tryToList asks the service once, with a short deadline; null if it does not answer
@@ -64,7 +65,7 @@ final class KnownNodes {
         known = heard(nodes == null ? list.get() : nodes, asked);
       }
     }
-    return known.nodes.values().stream().filter(ClusterNode::alive).toList();
+    return known.living;
   }
 
   private boolean isStale(Listing known) {
@@ -74,7 +75,8 @@ final class KnownNodes {
   private Listing heard(List<ClusterNode> nodes, long version) {
     Map<NodeId, ClusterNode> byId =
         nodes.stream().collect(Collectors.toUnmodifiableMap(ClusterNode::id, Function.identity()));
-    Listing fresh = new Listing(byId, version, System.nanoTime());
+    List<ClusterNode> living = byId.values().stream().filter(ClusterNode::alive).toList();
+    Listing fresh = new Listing(byId, living, version, System.nanoTime());
     listing = fresh;
     return fresh;
   }

@@ -1,7 +1,7 @@
 package io.regionfs.origin;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import com.google.protobuf.ByteString;
+import io.regionfs.data.ReadSink;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -81,14 +81,14 @@ final class LocalOrigin implements AutoCloseable {
   }
 
   /** ESTALE if the origin has another version, EACCES if the user may not read it, ENXIO. */
-  ByteString read(CacheRecord cache, Attributes file, String path, OriginRead range) {
+  void read(CacheRecord cache, Attributes file, String path, OriginRead range, ReadSink sink) {
     if (System.nanoTime() - checkedUntil >= 0) {
       check(cache);
     }
     OriginDirectory origin = new OriginDirectory(cache);
-    ByteString bytes = null;
+    boolean read = false;
     try {
-      bytes = origin.read(path, Version.of(file), range.getOffset(), range.getLength());
+      read = origin.read(path, Version.of(file), range.getOffset(), range.getLength(), sink);
     } catch (IOException e) {
       if (!OriginDirectory.isGone(e) && !OriginDirectory.is(e, Errno.ESTALE)) {
         check(cache);
@@ -96,13 +96,12 @@ final class LocalOrigin implements AutoCloseable {
         throw new FsException(errno, origin.shown(path) + ": " + e.getMessage(), e);
       }
     }
-    if (bytes == null) {
+    if (!read) {
       check(cache);
       takeOverSoon(cache, file.inode(), path);
       throw new FsException(Errno.ESTALE, origin.shown(path) + " has changed");
     }
-    loadedBytes.add(bytes.size());
-    return bytes;
+    loadedBytes.add(range.getLength());
   }
 
   /** The read must not wait for this, because the commit waits for the reader's kernel. */

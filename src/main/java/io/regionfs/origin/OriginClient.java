@@ -19,26 +19,21 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
-import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcTransport;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,6 +57,7 @@ public final class OriginClient implements Origins, AutoCloseable {
   private static final Duration COMMAND = Duration.ofSeconds(15);
   private static final Duration QUESTION = Duration.ofSeconds(4);
   private static final long PAUSE_MILLIS = 200;
+  private static final Reply NO_ANSWER = Refusal.of(Errno.EAGAIN, "no answer");
 
   /** Stands for a cache in the key of the connections whose calls do not wait for an origin. */
   private static final InodeId NO_CACHE = InodeId.ROOT;
@@ -86,7 +82,12 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   private record CacheAt(InodeId cache, NodeId host) {}
 
-  private record Own(NodeId node, RpcHandler service) {}
+  private record Own(NodeId node, OriginService service) {}
+
+  @FunctionalInterface
+  private interface Call {
+    Reply to(ClusterNode host, Duration deadline);
+  }
 
   /** The reply of a host that can reach the origin. */
   public record Answer(ClusterNode host, Reply reply) {}
@@ -107,7 +108,7 @@ public final class OriginClient implements Origins, AutoCloseable {
   }
 
   /** This process is a node, whose service is called without the network. */
-  public void connect(NodeId self, RpcHandler service) {
+  public void connect(NodeId self, OriginService service) {
     own = new Own(self, service);
   }
 
@@ -119,36 +120,62 @@ public final class OriginClient implements Origins, AutoCloseable {
   @Override
   public void read(InodeId file, long offset, long address, int length) {
     for (int done = 0; done < length; ) {
-      OriginRead rest =
-          OriginRead.newBuilder().setOffset(offset + done).setLength(length - done).build();
-      ByteString bytes = readSome(file, rest);
-      Memory.put(address + done, bytes.toByteArray(), 0, bytes.size());
-      done += bytes.size();
+      OriginRead.Builder rest =
+          OriginRead.newBuilder().setOffset(offset + done).setLength(length - done);
+      try (Destination destination = new Destination(address + done)) {
+        done += readSome(file, rest.setCached(program).build(), destination);
+      }
     }
   }
 
   @Override
   public void prepare(InodeId file) {
-    var unused = readSome(file, OriginRead.newBuilder().setLength(1).setOpens(true).build());
+    OriginRead first =
+        OriginRead.newBuilder().setLength(1).setOpens(true).setCached(program).build();
+    long scratch = Memory.allocate(1);
+    try (Destination destination = new Destination(scratch)) {
+      int unused = readSome(file, first, destination);
+    } finally {
+      Memory.free(scratch);
+    }
   }
 
-  private ByteString readSome(InodeId file, OriginRead range) {
-    Function<NodeId, OriginCall.Builder> call =
-        host -> {
-          int most = serviceOf(host) != null ? OriginService.MOST_BYTES : MOST_BYTES_IN_A_REPLY;
-          return OriginCall.newBuilder()
-              .setInode(file.value())
-              .setRead(
-                  range.toBuilder()
-                      .setLength(Math.min(range.getLength(), most))
-                      .setCached(program));
-        };
-    ByteString bytes =
-        whileCached(file, () -> askAny(cacheOf(file), file, call, timeout)).reply().getValue();
-    if (bytes.isEmpty() || bytes.size() > range.getLength()) {
-      throw new FsException(Errno.EPROTO, bytes.size() + " bytes for " + range.getLength());
+  /** Returns how many bytes the destination has got, at least one. */
+  private int readSome(InodeId file, OriginRead range, Destination destination) {
+    var unused =
+        whileCached(
+            file,
+            () -> {
+              InodeId top = cacheOf(file);
+              Call call = (host, deadline) -> readAt(host, top, file, range, destination, deadline);
+              return askAny(top, file, call, timeout);
+            });
+    return destination.bytes();
+  }
+
+  private Reply readAt(
+      ClusterNode host,
+      InodeId top,
+      InodeId file,
+      OriginRead range,
+      Destination destination,
+      Duration deadline) {
+    OriginService service = serviceOf(host.id());
+    int most = service != null ? OriginService.MOST_BYTES : MOST_BYTES_IN_A_REPLY;
+    OriginRead part = range.toBuilder().setLength(Math.min(range.getLength(), most)).build();
+    if (service != null) {
+      return await(service.read(file, part, destination), deadline);
     }
-    return bytes;
+    Reply reply =
+        ask(host, top, OriginCall.newBuilder().setInode(file.value()).setRead(part), deadline);
+    if (reply.getErrno() == 0) {
+      ByteString bytes = reply.getValue();
+      if (bytes.isEmpty() || bytes.size() > part.getLength()) {
+        throw new FsException(Errno.EPROTO, bytes.size() + " bytes for " + part.getLength());
+      }
+      destination.accept(bytes.toByteArray());
+    }
+    return reply;
   }
 
   private static <T> T whileCached(InodeId file, Supplier<T> call) {
@@ -164,8 +191,8 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   /** Has a host begin to import the tree of a cache, unless it is at that already. */
   public Answer beginImport(InodeId top) {
-    return askAny(
-        top, top, host -> OriginCall.newBuilder().setInode(top.value()).setRefresh(true), COMMAND);
+    OriginCall.Builder call = OriginCall.newBuilder().setInode(top.value()).setRefresh(true);
+    return askAny(top, top, (host, deadline) -> ask(host, top, call, deadline), COMMAND);
   }
 
   /** How far that import is. */
@@ -188,11 +215,7 @@ public final class OriginClient implements Origins, AutoCloseable {
         : CacheCounts.newBuilder().setUnreachable(reply.getDetail()).build();
   }
 
-  private Answer askAny(
-      InodeId top,
-      InodeId subject,
-      Function<NodeId, OriginCall.Builder> call,
-      @Nullable Duration limit) {
+  private Answer askAny(InodeId top, InodeId subject, Call call, @Nullable Duration limit) {
     long start = System.nanoTime();
     for (Duration attempt = FIRST_ATTEMPT; true; attempt = doubled(attempt)) {
       List<String> reasons = new ArrayList<>();
@@ -203,7 +226,7 @@ public final class OriginClient implements Origins, AutoCloseable {
           mayAnswer = true;
           break;
         }
-        Reply reply = ask(host, top, call.apply(host.id()), shorter(attempt, left));
+        Reply reply = call.to(host, shorter(attempt, left));
         if (reply.getErrno() == 0) {
           return new Answer(host, reply);
         }
@@ -259,17 +282,18 @@ public final class OriginClient implements Origins, AutoCloseable {
     List<ClusterNode> hosts = new ArrayList<>(metadata.recentNodes());
     hosts.removeIf(host -> !host.isLender());
     Collections.shuffle(hosts, new Random(new SplittableRandom(subject.value()).nextLong()));
-    Set<ClusterNode> failed =
-        hosts.stream()
-            .filter(host -> isRecent(failedAt.get(new CacheAt(top, host.id()))))
-            .collect(Collectors.toSet());
-    hosts.sort(
-        Comparator.<ClusterNode, Boolean>comparing(failed::contains)
-            .thenComparing(host -> serviceOf(host.id()) == null));
-    return hosts;
+    List<ClusterNode> ordered = new ArrayList<>();
+    List<ClusterNode> failed = new ArrayList<>();
+    for (ClusterNode host : hosts) {
+      List<ClusterNode> own =
+          isRecent(failedAt.get(new CacheAt(top, host.id()))) ? failed : ordered;
+      own.add(serviceOf(host.id()) != null ? 0 : own.size(), host);
+    }
+    ordered.addAll(failed);
+    return ordered;
   }
 
-  private @Nullable RpcHandler serviceOf(NodeId host) {
+  private @Nullable OriginService serviceOf(NodeId host) {
     Own here = own;
     return here != null && here.node.equals(host) ? here.service : null;
   }
@@ -277,16 +301,26 @@ public final class OriginClient implements Origins, AutoCloseable {
   /** A host that does not answer counts as one that has answered EAGAIN. */
   private Reply ask(ClusterNode host, InodeId cache, OriginCall.Builder call, Duration deadline) {
     Request request = Request.newBuilder().setClientId(1).setOrigin(call).build();
-    RpcHandler service = serviceOf(host.id());
-    try {
-      if (service == null) {
-        return clientOf(host, cache).call(request, deadline);
-      }
+    OriginService service = serviceOf(host.id());
+    if (service != null) {
       CompletableFuture<Reply> reply = new CompletableFuture<>();
       service.handle(request, reply::complete);
+      return await(reply, deadline);
+    }
+    try {
+      return clientOf(host, cache).call(request, deadline);
+    } catch (RpcException e) {
+      return NO_ANSWER;
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  private static Reply await(CompletableFuture<Reply> reply, Duration deadline) {
+    try {
       return reply.get(deadline.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (RpcException | TimeoutException | ExecutionException e) {
-      return Refusal.of(Errno.EAGAIN, "no answer");
+    } catch (TimeoutException | ExecutionException e) {
+      return NO_ANSWER;
     } catch (InterruptedException e) {
       throw interrupted(e);
     }

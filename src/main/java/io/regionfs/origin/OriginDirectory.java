@@ -1,7 +1,6 @@
 package io.regionfs.origin;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
+import io.regionfs.data.ReadSink;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;
@@ -20,9 +19,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Reads an origin with the rights of the user who added it. It opens everything for reading only,
@@ -37,6 +34,9 @@ final class OriginDirectory {
 
   /** Does not wait if the name has become a FIFO. */
   private static final int TO_READ = FilesAt.O_NOFOLLOW | LibC.O_NONBLOCK | O_NOCTTY;
+
+  /** What O_DIRECT needs of addresses and lengths. */
+  private static final int BLOCK_BYTES = 4096;
 
   private static final int NOT_OWNER_BITS = 077;
   private static final int ACL_USER = 2;
@@ -165,25 +165,31 @@ final class OriginDirectory {
     return (mode & ~NOT_OWNER_BITS) | group << 3 | others;
   }
 
-  /** A range of a file; null if the file is not of this version, before or after it was read. */
-  @Nullable ByteString read(String path, Version version, long offset, int length)
+  /**
+   * Passes a range of a file to the sink. Returns false instead if the file is not of this version,
+   * before or after it was read.
+   */
+  boolean read(String path, Version version, long offset, int length, ReadSink sink)
       throws IOException {
     return in(
-            parentOf(path),
-            directory ->
-                use(open(directory, nameOf(path)), file -> read(file, version, offset, length)))
-        .orElse(null);
+        parentOf(path),
+        directory ->
+            use(open(directory, nameOf(path)), file -> read(file, version, offset, length, sink)));
   }
 
-  private static Optional<ByteString> read(int file, Version version, long offset, int length)
+  private static boolean read(int file, Version version, long offset, int length, ReadSink sink)
       throws IOException {
     // Cached attributes of a network filesystem may be older than the version.
     if (!version.isOf(FilesAt.stat(file, "")) && !version.isOf(FilesAt.stat(file, "", true))) {
-      return Optional.empty();
+      return false;
     }
-    long buffer = Memory.allocate(Math.max(1, length));
+    long memory = Memory.allocate(length + 2L * BLOCK_BYTES);
+    long buffer = wholeBlocks(memory);
     try {
-      long done = 0;
+      boolean isPiece =
+          offset % OriginService.MOST_BYTES == 0
+              && length == Math.min(OriginService.MOST_BYTES, version.size() - offset);
+      long done = isPiece ? readDirectly(file, buffer, offset, length) : 0;
       for (long got = 1; got > 0 && done < length; done += got) {
         got = LibC.INSTANCE.pread(file, buffer + done, length - done, offset + done);
         if (got < 0) {
@@ -191,17 +197,36 @@ final class OriginDirectory {
         }
       }
       if (!version.isOf(FilesAt.stat(file, "", true))) {
-        return Optional.empty();
+        return false;
       }
       if (done < length) {
         throw new IOException("it has fewer bytes than its size says");
       }
-      byte[] bytes = new byte[length];
-      Memory.get(buffer, bytes, 0, length);
-      return Optional.of(UnsafeByteOperations.unsafeWrap(bytes));
+      sink.accept(buffer, length);
+      return true;
     } finally {
-      Memory.free(buffer);
+      Memory.free(memory);
     }
+  }
+
+  /**
+   * A piece goes into a cached replica, so the origin's page cache need not get it too. Returns how
+   * many bytes were read: 0 if the filesystem refuses that.
+   */
+  private static long readDirectly(int file, long buffer, long offset, int length) {
+    int flags = LibC.INSTANCE.fcntl(file, LibC.F_GETFL, 0);
+    if (flags < 0 || LibC.INSTANCE.fcntl(file, LibC.F_SETFL, flags | LibC.O_DIRECT) < 0) {
+      return 0;
+    }
+    long got = LibC.INSTANCE.pread(file, buffer, wholeBlocks(length), offset);
+    if (got < length) {
+      LibC.INSTANCE.fcntl(file, LibC.F_SETFL, flags);
+    }
+    return Math.max(0, got);
+  }
+
+  private static long wholeBlocks(long bytes) {
+    return (bytes + BLOCK_BYTES - 1) & -BLOCK_BYTES;
   }
 
   /** Only the owner and root may leave the access time as it is. */

@@ -1,6 +1,8 @@
 package io.regionfs.origin;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.regionfs.data.ReadSink;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Credentials;
@@ -8,6 +10,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.posix.Memory;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginCall;
@@ -146,32 +149,57 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   private CompletableFuture<Reply> answer(OriginCall call) {
     InodeId inode = new InodeId(call.getInode());
     return switch (call.getCallCase()) {
-      case READ -> read(inode, call.getRead());
+      case READ -> readToReply(inode, call.getRead());
       case REFRESH -> refresh(inode, call.getRefresh());
       case COUNTS -> count(inode);
       case CALL_NOT_SET -> throw new FsException(Errno.EINVAL, "unknown call about an origin");
     };
   }
 
-  private CompletableFuture<Reply> read(InodeId inode, OriginRead range) {
+  private CompletableFuture<Reply> readToReply(InodeId inode, OriginRead range) {
+    Attributes file = fileWith(inode, range);
+    if (range.getCached()) {
+      return CompletableFuture.supplyAsync(
+          () -> Reply.newBuilder().setValue(replicas.apply(file, range)).build(), forPrograms);
+    }
+    byte[] bytes = new byte[range.getLength()];
+    return read(file, range, (address, length) -> Memory.get(address, bytes, 0, length))
+        .thenApply(
+            read -> read.toBuilder().setValue(UnsafeByteOperations.unsafeWrap(bytes)).build());
+  }
+
+  /**
+   * A read for this process. The calling thread may wait for the metadata service. The reply has no
+   * bytes: another thread passes them to the sink.
+   */
+  CompletableFuture<Reply> read(InodeId inode, OriginRead range, ReadSink sink) {
+    return CompletableFuture.completedFuture(inode)
+        .thenCompose(file -> read(fileWith(file, range), range, sink))
+        .exceptionally(OriginService::refusal);
+  }
+
+  private Attributes fileWith(InodeId inode, OriginRead range) {
     Attributes file = cached.attributes(inode);
-    OriginRecord place = CacheTree.placeOf(cached, inode);
-    InodeId top = new InodeId(place.getCache());
     if (!file.hasOrigin()
         || range.getOffset() < 0
         || Integer.compareUnsigned(range.getLength(), MOST_BYTES) > 0
         || range.getOffset() > file.size() - range.getLength()) {
       throw new FsException(Errno.EINVAL, "the range is not within inode " + inode);
     }
-    if (range.getCached()) {
-      return CompletableFuture.supplyAsync(
-          () -> Reply.newBuilder().setValue(replicas.apply(file, range)).build(), forPrograms);
-    }
+    return file;
+  }
+
+  private CompletableFuture<Reply> read(Attributes file, OriginRead range, ReadSink sink) {
+    OriginRecord place = CacheTree.placeOf(cached, file.inode());
+    InodeId top = new InodeId(place.getCache());
     CacheRecord cache = new CacheTree(cached, top).record();
     LocalOrigin origin = originOf(top);
     String path = CacheTree.text(place.getPath());
     return origin.submit(
-        () -> Reply.newBuilder().setValue(origin.read(cache, file, path, range)).build());
+        () -> {
+          origin.read(cache, file, path, range, sink);
+          return Reply.getDefaultInstance();
+        });
   }
 
   private CompletableFuture<Reply> refresh(InodeId top, boolean begin) {

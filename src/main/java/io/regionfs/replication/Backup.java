@@ -105,10 +105,6 @@ public final class Backup {
     return synced;
   }
 
-  public void synced(long bytes) {
-    synced = bytes;
-  }
-
   /** The backup has got a range, in so many nanoseconds. */
   void sent(long from, long to, long nanos) {
     synced = to;

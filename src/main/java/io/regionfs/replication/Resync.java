@@ -1,7 +1,7 @@
 package io.regionfs.replication;
 
+import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
-import io.regionfs.data.TransferBuffer;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
@@ -13,7 +13,6 @@ import io.regionfs.placement.Placer;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.store.Exposure;
 import io.regionfs.store.LentRegion;
-import io.regionfs.store.MemorySource;
 import io.regionfs.store.Pages;
 import io.regionfs.store.Wanted;
 import java.util.List;
@@ -346,16 +345,10 @@ final class Resync {
         buffer -> {
           for (long at = from; at < end; at += PIECE_BYTES) {
             int bytes = (int) Math.min(PIECE_BYTES, end - at);
-            region.read(at, bytes, buffer, (address, length) -> copyInto(buffer, address, length));
+            region.read(at, bytes, buffer, ReadSink.into(buffer, bytes));
             backup.write(at, buffer, 0, bytes);
           }
         });
-  }
-
-  private static void copyInto(TransferBuffer buffer, long address, int length) {
-    if (address != buffer.address()) {
-      new MemorySource(address).copy(0, buffer.address(), length);
-    }
   }
 
   /** The caller holds the order of changes. */

@@ -143,6 +143,30 @@ public final class BackingFiles {
     }
   }
 
+  /**
+   * Writes the first bytes of a file that has no memory yet, and sets its length.
+   *
+   * @throws FsException ENOSPC when tmpfs is full; the file may have some memory then
+   */
+  void create(InodeId inode, long address, int bytes, long length) {
+    use(
+        inode,
+        LibC.O_CREAT,
+        fd -> {
+          for (long done = 0; done < bytes; ) {
+            done += check("pwrite", inode, C.pwrite(fd, address + done, bytes - done, done));
+          }
+          return check("ftruncate", inode, C.ftruncate(fd, length));
+        });
+  }
+
+  /** Reads a range within the file. */
+  void read(InodeId inode, long offset, long address, int length) {
+    if (use(inode, 0, fd -> check("pread", inode, C.pread(fd, address, length, offset))) < length) {
+      throw new FsException(Errno.EIO, "the memory of region " + inode + " ends early");
+    }
+  }
+
   /** Reads the first bytes of the file. */
   byte[] read(InodeId inode, int length) {
     byte[] bytes = new byte[length];

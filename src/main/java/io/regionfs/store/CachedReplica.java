@@ -123,10 +123,19 @@ public final class CachedReplica {
     return present.nextClearBit(from);
   }
 
+  /** It fills no huge page. */
+  private boolean isSmall() {
+    return file.size() < PIECE_BYTES;
+  }
+
   /** Stores a piece. If that fails, as when the machine has no memory, the replica is evicted. */
   public void put(int piece, long address) {
     try {
-      region.write(startOf(piece), lengthOf(piece), new MemorySource(address));
+      if (isSmall()) {
+        region.storeWhole(address, lengthOf(piece));
+      } else {
+        region.write(startOf(piece), lengthOf(piece), new MemorySource(address));
+      }
     } catch (FsException e) {
       owner.failed(this, e);
       return;
@@ -148,7 +157,11 @@ public final class CachedReplica {
       return false;
     }
     try {
-      region.read(offset, length, buffer, ReadSink.into(buffer, length));
+      if (isSmall()) {
+        region.readUnmapped(offset, length, buffer.address());
+      } else {
+        region.read(offset, length, buffer, ReadSink.into(buffer, length));
+      }
       return true;
     } catch (FsException e) {
       if (evicted) {

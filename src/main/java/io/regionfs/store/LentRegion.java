@@ -208,6 +208,27 @@ public final class LentRegion {
     }
   }
 
+  /** Stores all bytes of a new cached replica. For a small one, a mapping would cost more. */
+  void storeWhole(long address, int length) {
+    lock.exclusiveToWrite();
+    try {
+      memory.create(address, length);
+      slot.growTo(length);
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  /** Reads a range within a cached replica, without mapping it. */
+  void readUnmapped(long offset, int length, long address) {
+    lock.shared();
+    try {
+      host.files().read(inode, offset, address, length);
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
   /** Writes bytes and leaves the size as it is. The caller has the turn to append. */
   void fill(long offset, long length, MemoryBytes.Source source) {
     Boolean unused = lentSlot.withAllowance(() -> tryLockToStore(offset, length, 0));

@@ -10,6 +10,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
+import java.util.function.Consumer;
 
 /**
  * The memory of a region, and the set of the pages that hold memory. Guarded by the region's lock:
@@ -255,6 +256,30 @@ final class RegionMemory {
    * @throws AllowanceNeeded if a quota may limit the region; nothing has changed then, too
    */
   void allocate(long offset, long end) {
+    allocate(
+        offset,
+        end,
+        gaps -> {
+          extendFile(Pages.up(end));
+          reserve(gaps);
+        });
+  }
+
+  /**
+   * Gives a region without memory its first bytes, and maps nothing. Fails as {@link #allocate}.
+   */
+  void create(long address, int length) {
+    allocate(
+        0,
+        length,
+        gaps -> {
+          long end = MappedChunk.endAround(length - 1);
+          host.files().create(inode, address, length, end);
+          fileBytes = end;
+        });
+  }
+
+  private void allocate(long offset, long end, Consumer<ExtentSet> giveMemory) {
     long last = Pages.up(end);
     ExtentSet gaps = extents.gaps(Pages.down(offset), last);
     if (gaps.bytes() == 0) {
@@ -269,11 +294,10 @@ final class RegionMemory {
     }
     boolean done = false;
     try {
-      extendFile(last);
       // Counted before it is allocated: after a crash, the slot never says less than the file
       // holds.
       slot.setAllocatedBytes(extents.bytes() + gaps.bytes());
-      reserve(gaps);
+      giveMemory.accept(gaps);
       gaps.forEach(0, last, extents::add);
       countedBytes = extents.bytes();
       changed();

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import com.google.protobuf.ByteString;
 import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.Memory;
 import io.regionfs.proto.CacheRecord;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,7 +16,9 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Random;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -55,12 +58,12 @@ class OriginDirectoryTest {
     Version first = version(file);
     FileTime time = Files.getLastModifiedTime(file);
     OriginDirectory origin = new OriginDirectory(own(here));
-    assertThat(origin.read("a", first, 1, 3)).isEqualTo(ByteString.copyFromUtf8("irs"));
+    assertThat(read(origin, "a", first, 1, 3)).isEqualTo(ByteString.copyFromUtf8("irs"));
 
     do { // until the clock of the kernel has ticked
       Files.setLastModifiedTime(Files.writeString(file, "other"), time);
     } while (version(file).ctime() == first.ctime());
-    assertThat(origin.read("a", first, 0, 5)).isNull();
+    assertThat(read(origin, "a", first, 0, 5)).isNull();
   }
 
   @ParameterizedTest
@@ -82,9 +85,9 @@ class OriginDirectoryTest {
     Files.createSymbolicLink(top.resolve("directory"), outside);
     Files.createSymbolicLink(top.resolve("file"), outside.resolve("a"));
 
-    assertGone(() -> new OriginDirectory(own(top)).read("directory/a", version, 0, 7));
-    assertGone(() -> new OriginDirectory(own(top)).read("file", version, 0, 7));
-    assertGone(() -> new OriginDirectory(own(top.resolve("directory"))).read("a", version, 0, 7));
+    assertGone(() -> read(new OriginDirectory(own(top)), "directory/a", version, 0, 7));
+    assertGone(() -> read(new OriginDirectory(own(top)), "file", version, 0, 7));
+    assertGone(() -> read(new OriginDirectory(own(top.resolve("directory"))), "a", version, 0, 7));
   }
 
   private static void assertGone(ThrowingCallable read) {
@@ -101,9 +104,9 @@ class OriginDirectoryTest {
     Files.setAttribute(file, "unix:gid", GROUP);
     Version version = version(file);
 
-    assertThatThrownBy(() -> new OriginDirectory(cache(here, USER)).read("a", version, 0, 5))
+    assertThatThrownBy(() -> read(new OriginDirectory(cache(here, USER)), "a", version, 0, 5))
         .hasMessage("Permission denied");
-    assertThat(new OriginDirectory(cache(here, USER, GROUP)).read("a", version, 0, 5)).isNotNull();
+    assertThat(read(new OriginDirectory(cache(here, USER, GROUP)), "a", version, 0, 5)).isNotNull();
     assertThat(Files.readString(mode(file, "---------"))).as("root again").isEqualTo("group");
   }
 
@@ -123,5 +126,29 @@ class OriginDirectoryTest {
     Files.createDirectory(top);
     adder.check(cache);
     assertThatThrownBy(() -> other.check(cache)).hasMessageContaining("another directory");
+  }
+
+  @Test
+  void readsWholePiecesOfAFileWithAnOddSize() throws IOException {
+    byte[] content = new byte[OriginService.MOST_BYTES + 4099];
+    new Random(1).nextBytes(content);
+    Version version = Version.of(FilesAt.stat(Files.write(here.resolve("a"), content).toString()));
+    OriginDirectory origin = new OriginDirectory(own(here));
+
+    assertThat(read(origin, "a", version, 0, OriginService.MOST_BYTES))
+        .isEqualTo(ByteString.copyFrom(content, 0, OriginService.MOST_BYTES));
+    assertThat(read(origin, "a", version, OriginService.MOST_BYTES, 4099))
+        .isEqualTo(ByteString.copyFrom(content, OriginService.MOST_BYTES, 4099));
+  }
+
+  /** Null if the file has another version. */
+  private static @Nullable ByteString read(
+      OriginDirectory origin, String path, Version version, long offset, int length)
+      throws IOException {
+    byte[] bytes = new byte[length];
+    return origin.read(
+            path, version, offset, length, (from, count) -> Memory.get(from, bytes, 0, count))
+        ? ByteString.copyFrom(bytes)
+        : null;
   }
 }
