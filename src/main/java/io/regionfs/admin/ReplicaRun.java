@@ -28,8 +28,13 @@ public final class ReplicaRun {
   /** Files that have failed for the same cause, and the first of them. */
   public record Failure(String cause, long files, String path) {}
 
-  /** The files and bytes that a host has now, or has freed. */
-  public record Result(String host, long files, long bytes, List<Failure> failures) {}
+  /**
+   * The files and bytes that a host has got, or has freed.
+   *
+   * @param filesElsewhere of a cache, which other hosts have loaded because this one has no room
+   */
+  public record Result(
+      String host, long files, long bytes, long filesElsewhere, List<Failure> failures) {}
 
   public ReplicaRun(
       ControlClient node,
@@ -54,7 +59,10 @@ public final class ReplicaRun {
       for (int i = 0; i < busy.size(); i++) {
         busy.get(i).take(reports.get(i));
       }
-      progress.accept(hosts.stream().mapToLong(host -> host.bytes + host.partialBytes).sum());
+      progress.accept(
+          hosts.stream()
+              .mapToLong(host -> host.bytes + host.partialBytes + host.elsewhereBytes)
+              .sum());
     }
     return hosts.stream().map(Host::result).toList();
   }
@@ -79,6 +87,8 @@ public final class ReplicaRun {
     private long done;
     private long bytes;
     private long partialBytes;
+    private long elsewhere;
+    private long elsewhereBytes;
 
     Host(HostMessages.Host host) {
       this.host = host;
@@ -112,14 +122,18 @@ public final class ReplicaRun {
     }
 
     private void take(File file, ReplicaMessages.Outcome outcome) {
+      boolean prefetches = command.equals(ControlCommand.PREFETCH);
       if (!outcome.finished()) {
         asked.add(file);
         partialBytes += outcome.bytes();
       } else if (!outcome.error().isEmpty()) {
         failed(file, outcome.error());
-      } else if (outcome.bytes() > 0 || command.equals(ControlCommand.PREFETCH)) {
+      } else if (outcome.bytes() > 0 || (prefetches && file.size == 0)) {
         done++;
         bytes += outcome.bytes();
+      } else if (prefetches) {
+        elsewhere++;
+        elsewhereBytes += file.size;
       }
     }
 
@@ -131,7 +145,7 @@ public final class ReplicaRun {
     }
 
     Result result() {
-      return new Result(host.name(), done, bytes, List.copyOf(failures.values()));
+      return new Result(host.name(), done, bytes, elsewhere, List.copyOf(failures.values()));
     }
   }
 }

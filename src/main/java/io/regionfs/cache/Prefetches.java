@@ -170,7 +170,7 @@ final class Prefetches implements AutoCloseable {
       return begun == null || begun.isWhole() ? null : begun;
     }
 
-    /** Returns the file's size. */
+    /** Returns the file's size, or 0 if only another host has it. */
     private long fetch(Batch batch) {
       if (System.nanoTime() - askedNanos > ABANDONED_NANOS) {
         CachedReplica begun = replica;
@@ -201,12 +201,15 @@ final class Prefetches implements AutoCloseable {
       if (filling != null && !filling.isWhole()) {
         files.fetchOf(filling).complete();
       }
-      if ((filling == null || filling.isEvicted()) && !isLoadedElsewhere(file)) {
+      if (filling != null && !filling.isEvicted()) {
+        return file.size();
+      }
+      if (!isLoadedElsewhere(file)) {
         throw new FsException(
             Errno.ENOSPC,
             "the host has no free memory for it: remove files, or give it more --memory");
       }
-      return file.size();
+      return 0;
     }
 
     /** A cache may be larger than one host. What counts is that its files leave the origin. */

@@ -131,8 +131,13 @@ final class ReplicaArguments {
   }
 
   private static String line(ReplicaRun.Result result, String done) {
-    return "%s: %s with %s %s"
-        .formatted(result.host(), Counts.files(result.files()), Sizes.format(result.bytes()), done);
+    String rest =
+        result.filesElsewhere() == 0
+            ? ""
+            : "; " + Counts.files(result.filesElsewhere()) + " on other hosts, for lack of room";
+    return "%s: %s with %s %s%s"
+        .formatted(
+            result.host(), Counts.files(result.files()), Sizes.format(result.bytes()), done, rest);
   }
 
   private static void checkFailures(List<ReplicaRun.Result> results, PrintWriter err, String done) {

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.admin.CacheMessages;
+import io.regionfs.admin.ReplicaMessages;
 import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
@@ -20,6 +21,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -67,23 +69,44 @@ class OriginCacheTest {
 
   @Test
   void aPrefetchThatFitsLoadsEachFileOnceAndOnlyAtItsHost() throws Exception {
-    List<byte[]> files = new ArrayList<>();
-    for (int i = 0; i < 12; i++) {
-      files.add(TestCache.write(origin.resolve("f" + i), 100_000, i));
-    }
+    List<byte[]> files = write(70, 10_000);
     TestCache cache = add();
+    List<InodeId> inodes = inodes(cache, files.size());
+    var whole = new ReplicaMessages.Outcome(true, 10_000, "");
 
-    for (int i = 0; i < files.size(); i++) {
-      assertThat(hosts.prefetch(second, cache.inode(second, "f" + i), MIB)).isEmpty();
-    }
+    assertThat(hosts.prefetch(second, inodes, MIB)).containsOnly(whole);
 
     assertThat(second.cached().all()).hasSameSizeAs(files);
     assertThat(first.cached().all()).isEmpty();
     assertThat(third.cached().all()).isEmpty();
+    assertThat(hosts.prefetch(first, inodes, MIB)).containsOnly(whole);
     for (int i = 0; i < files.size(); i++) {
+      assertThat(cache.read(first, "f" + i)).isEqualTo(files.get(i));
       assertThat(cache.read(third, "f" + i)).isEqualTo(files.get(i));
     }
-    assertThat(cache.listed(first).loadedBytes()).isEqualTo(12 * 100_000);
+    assertThat(cache.listed(first).loadedBytes()).isEqualTo(70 * 10_000);
+  }
+
+  @Test
+  void aPrefetchCountsOnlyTheBytesThatItsHostHasGot() throws Exception {
+    int files = write(12, MIB).size();
+    TestCache cache = add();
+
+    List<ReplicaMessages.Outcome> outcomes = hosts.prefetch(second, inodes(cache, files), 12 * MIB);
+
+    assertThat(outcomes).contains(new ReplicaMessages.Outcome(true, 0, ""));
+  }
+
+  private List<byte[]> write(int files, int bytes) throws Exception {
+    List<byte[]> contents = new ArrayList<>();
+    for (int i = 0; i < files; i++) {
+      contents.add(TestCache.write(origin.resolve("f" + i), bytes, i));
+    }
+    return contents;
+  }
+
+  private List<InodeId> inodes(TestCache cache, int files) {
+    return IntStream.range(0, files).mapToObj(i -> cache.inode(second, "f" + i)).toList();
   }
 
   @Test

@@ -86,23 +86,24 @@ final class SealedCluster implements AutoCloseable {
 
   /** As {@code regionfs prefetch}. Returns why files have failed, or an empty text. */
   String prefetch(Host host, ModelFile... files) {
-    return prefetch(request(host, files));
+    return prefetch(request(host, files)).stream()
+        .map(ReplicaMessages.Outcome::error)
+        .collect(Collectors.joining());
   }
 
-  /** The same for one file, as the last of a command that has so many bytes left. */
-  String prefetch(Host host, InodeId file, long bytesLeft) {
-    var files = new ReplicaMessages.Files(host.id().value(), List.of(file.value()), bytesLeft);
+  /** The same for the last files of a command that has so many bytes left. */
+  List<ReplicaMessages.Outcome> prefetch(Host host, List<InodeId> inodes, long bytesLeft) {
+    List<Long> numbers = inodes.stream().map(InodeId::value).toList();
+    var files = new ReplicaMessages.Files(host.id().value(), numbers, bytesLeft);
     return prefetch(new ReplicaMessages.Request(++names, List.of(files)));
   }
 
-  private String prefetch(ReplicaMessages.Request request) {
+  private List<ReplicaMessages.Outcome> prefetch(ReplicaMessages.Request request) {
     while (true) {
       ReplicaMessages.Report report = replicas.prefetch(request).hosts().get(0);
       assertThat(report.error()).isEmpty();
       if (report.files().stream().allMatch(ReplicaMessages.Outcome::finished)) {
-        return report.files().stream()
-            .map(ReplicaMessages.Outcome::error)
-            .collect(Collectors.joining());
+        return report.files();
       }
     }
   }
