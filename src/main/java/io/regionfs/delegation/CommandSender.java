@@ -300,11 +300,9 @@ final class CommandSender implements AutoCloseable {
   @GuardedBy("lock")
   boolean replicate(Command command, @Nullable Attributes made) {
     long id = journalId;
-    Delegated.Builder one =
-        Delegated.newBuilder().setNode(node).setJournal(id).setFirst(queue.next() - 1);
     Operation operation = command.getOperation();
     boolean later = mayBeLost(operation) || operation.hasRequestAllowance();
-    boolean kept = replicated.keep(one.addCommands(command).build(), made, later);
+    boolean kept = replicated.keep(node, id, queue.next() - 1, command, made, later);
     if (!kept && id != journalId) {
       throw new FsException(Errno.EIO, "the directory was given to others during a change");
     }

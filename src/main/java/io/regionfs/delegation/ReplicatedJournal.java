@@ -7,6 +7,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.JournalBackupHosts;
@@ -193,17 +194,25 @@ final class ReplicatedJournal {
   /**
    * Gives a command to the backups. Releases the lock while it waits for them.
    *
-   * @param command one command, with its node, journal and number
+   * @param number of the command in the node's journal
    * @param made the file that was passed to {@link #makeRegion}, if any
    * @param later whether the command may be lost with this host
    * @return false if the command must be committed before it returns
    */
-  boolean keep(Delegated command, @Nullable Attributes made, boolean later) {
+  boolean keep(
+      int node,
+      long journal,
+      long number,
+      Command command,
+      @Nullable Attributes made,
+      boolean later) {
     Session now = session;
     if (now == null) {
       return later || !countedOn;
     }
-    boolean due = now.add(command, made);
+    Delegated.Builder one =
+        Delegated.newBuilder().setNode(node).setJournal(journal).setFirst(number);
+    boolean due = now.add(one.addCommands(command).build(), made);
     if (later && !due) {
       return true;
     }

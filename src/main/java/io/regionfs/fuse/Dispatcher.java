@@ -139,16 +139,21 @@ final class Dispatcher implements AutoCloseable {
         rootSquash.apply(opcode, in);
       }
       if (changesNamesOrAttributes(opcode)) {
-        fileSystem.onBehalfOf(
-            in.caller(), () -> walks.serve(opcode, in, () -> dispatch(opcode, in, out)));
-      } else if (opcode == Opcode.READ || opcode == Opcode.WRITE) {
-        dispatch(opcode, in, out);
+        fileSystem.onBehalfOf(in.caller(), () -> walking(opcode, in, out));
       } else {
-        walks.serve(opcode, in, () -> dispatch(opcode, in, out));
+        walking(opcode, in, out);
       }
       retries.done(in.thread(), opcode);
     } catch (FsException e) {
       throw retries.explained(in, opcode, e);
+    }
+  }
+
+  private void walking(int opcode, Request in, Reply out) {
+    if (PathWalks.concerns(opcode)) {
+      walks.serve(opcode, in, () -> dispatch(opcode, in, out));
+    } else {
+      dispatch(opcode, in, out);
     }
   }
 

@@ -1,6 +1,5 @@
 package io.regionfs.fuse;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.Request;
@@ -13,8 +12,9 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.time.Duration;
-import java.util.LinkedHashMap;
+import java.util.Comparator;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLongArray;
 import org.jspecify.annotations.Nullable;
 
@@ -44,22 +44,14 @@ final class EstaleRetries {
   private final FileSystem fileSystem;
   private final RepeatedCalls calls;
 
-  /** By thread. The most recent one is the last. */
-  @GuardedBy("this")
-  private final Map<Integer, Retry> retries = new LinkedHashMap<>();
+  /** By thread. All threads of other pid namespaces have the number 0. */
+  private final Map<Integer, Retry> retries = new ConcurrentHashMap<>();
 
   /**
    * Inode numbers of directories that the kernel has requested. The last bits of a number are its
    * index.
    */
   private final AtomicLongArray directories = new AtomicLongArray(DIRECTORIES);
-
-  /** When the last of the {@link #retries} ends, by {@link System#nanoTime}. */
-  @GuardedBy("this")
-  private long lastEnd;
-
-  /** Whether any of the {@link #retries} may not have ended. If false, a request needs no lock. */
-  private volatile boolean any;
 
   /**
    * A thread that got ESTALE and may be resolving its path again.
@@ -131,13 +123,10 @@ final class EstaleRetries {
   void done(int thread, int opcode) {
     calls.answered(thread, opcode);
     Retry retry = current(thread);
-    // The retry of a CREATE ends with OPEN if it has found the file.
-    if (retry != null
-        && !retry.done
-        && (retry.opcode == opcode || (retry.opcode == Opcode.CREATE && opcode == Opcode.OPEN))) {
-      synchronized (this) {
-        put(thread, new Retry(retry.opcode, retry.end, true, retry.found, retry.target, null));
-      }
+    if (retry != null && thread != 0 && RepeatedCalls.endsCall(opcode)) {
+      retries.remove(thread);
+    } else if (retry != null && !retry.done && retry.opcode == opcode) {
+      put(thread, new Retry(retry.opcode, retry.end, true, retry.found, retry.target, null));
     }
   }
 
@@ -189,35 +178,26 @@ final class EstaleRetries {
     return (int) inode.value() & (DIRECTORIES - 1);
   }
 
-  private synchronized void begin(int thread, int opcode) {
+  private void begin(int thread, int opcode) {
     put(thread, new Retry(opcode, System.nanoTime() + RETRY_NANOS, false, null, null, null));
   }
 
-  @GuardedBy("this")
   private void put(int thread, Retry retry) {
-    retries.remove(thread);
-    if (retries.size() >= MOST_THREADS) {
-      retries.remove(retries.keySet().iterator().next());
+    if (retries.put(thread, retry) == null) {
+      long over = System.nanoTime() - RepeatedCalls.LONGEST.toNanos();
+      retries.values().removeIf(other -> other.end - over < 0);
+      if (retries.size() > MOST_THREADS) {
+        retries.entrySet().stream()
+            .min(Comparator.comparingLong(other -> other.getValue().end - over))
+            .ifPresent(oldest -> retries.remove(oldest.getKey(), oldest.getValue()));
+      }
     }
-    retries.put(thread, retry);
-    lastEnd = any && lastEnd - retry.end > 0 ? lastEnd : retry.end;
-    any = true;
   }
 
   private @Nullable Retry current(int thread) {
-    if (!any) {
-      return null;
-    }
-    Retry retry;
-    long now = System.nanoTime();
-    synchronized (this) {
-      if (now - lastEnd > RepeatedCalls.LONGEST.toNanos()) {
-        any = false;
-        retries.clear();
-      }
-      retry = retries.get(thread);
-    }
-    return retry != null && (retry.end - now > 0 || (!retry.done && calls.isRepeating(thread)))
+    Retry retry = retries.isEmpty() ? null : retries.get(thread);
+    return retry != null
+            && (retry.end - System.nanoTime() > 0 || (!retry.done && calls.isRepeating(thread)))
         ? retry
         : null;
   }
@@ -276,7 +256,7 @@ final class EstaleRetries {
     }
   }
 
-  private synchronized void remember(
+  private void remember(
       int thread,
       Retry retry,
       Attributes found,

@@ -78,23 +78,19 @@ final class PathWalks {
       case Opcode.RENAME, Opcode.RENAME2 ->
           caches.whileLocked(
               in.node(), () -> caches.whileLocked(in.inode(Rename.NEW_PARENT), handler));
-      case Opcode.LOOKUP,
-          Opcode.READDIR,
-          Opcode.READDIRPLUS,
-          Opcode.FSYNCDIR,
-          Opcode.CREATE,
-          Opcode.MKNOD,
-          Opcode.MKDIR,
-          Opcode.SYMLINK,
-          Opcode.LINK,
-          Opcode.UNLINK,
-          Opcode.RMDIR,
-          Opcode.SETATTR,
-          Opcode.SETXATTR,
-          Opcode.REMOVEXATTR ->
-          caches.whileLocked(in.node(), handler);
-      default -> handler.run();
+      default -> caches.whileLocked(in.node(), handler);
     }
+  }
+
+  /** Whether {@link #serve} has to run the handler of such a request. */
+  static boolean concerns(int opcode) {
+    return switch (opcode) {
+      case Opcode.GETATTR, Opcode.LOOKUP, Opcode.RENAME, Opcode.RENAME2 -> true;
+      case Opcode.READDIR, Opcode.READDIRPLUS, Opcode.FSYNCDIR -> true;
+      case Opcode.CREATE, Opcode.MKNOD, Opcode.MKDIR, Opcode.SYMLINK, Opcode.LINK -> true;
+      case Opcode.UNLINK, Opcode.RMDIR, Opcode.SETATTR, Opcode.SETXATTR, Opcode.REMOVEXATTR -> true;
+      default -> false;
+    };
   }
 
   private static Set<Long> numbers(Integer... calls) {

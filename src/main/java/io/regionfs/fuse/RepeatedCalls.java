@@ -61,7 +61,8 @@ final class RepeatedCalls {
     calls.remove(thread);
   }
 
-  private static boolean endsCall(int opcode) {
+  /** Whether such a request is the last one that resolves the path of its call. */
+  static boolean endsCall(int opcode) {
     return switch (opcode) {
       case Opcode.OPEN, Opcode.OPENDIR, Opcode.CREATE, Opcode.TMPFILE -> true;
       case Opcode.MKNOD, Opcode.MKDIR, Opcode.SYMLINK, Opcode.LINK -> true;

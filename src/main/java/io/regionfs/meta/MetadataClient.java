@@ -666,7 +666,11 @@ public final class MetadataClient implements Metadata {
 
       @Override
       public List<Long> reportOpen(List<Long> files) {
-        return leasedOpens.report(files.stream().map(InodeId::new).toList());
+        List<InodeId> inodes = new ArrayList<>(files.size());
+        for (long file : files) { // a stream would slow down each removal
+          inodes.add(new InodeId(file));
+        }
+        return leasedOpens.report(inodes);
       }
 
       @Override

@@ -220,7 +220,9 @@ public record Layout(long version, long stripeBytes, List<ReplicaSet> parts) {
   }
 
   public Layout withWanted(int number) {
-    if (parts.stream().allMatch(part -> part.wanted() == number)) {
+    if (hasSeveralParts()
+        ? parts.stream().allMatch(part -> part.wanted() == number)
+        : wanted() == number) {
       return this;
     }
     return new Layout(

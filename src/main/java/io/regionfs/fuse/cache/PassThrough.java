@@ -43,6 +43,9 @@ public final class PassThrough {
   @GuardedBy("this")
   private final Map<InodeId, Passed> inherited = new HashMap<>();
 
+  /** False if {@link #inherited} was never used, which saves each open the lock. */
+  private volatile boolean inherits;
+
   private final HandleRecords records;
 
   @GuardedBy("this")
@@ -152,13 +155,18 @@ public final class PassThrough {
       }
     }
     unused.forEach(this::close);
+    inherits = !inherited.isEmpty();
   }
 
   /**
    * Counts one more open file of an inode with an inherited id, and returns that; {@link #NONE} if
    * it has none.
    */
-  public synchronized int join(InodeId inode) {
+  public int join(InodeId inode) {
+    return inherits ? joinInherited(inode) : NONE;
+  }
+
+  private synchronized int joinInherited(InodeId inode) {
     Passed known = inherited.get(inode);
     if (known == null) {
       return NONE;

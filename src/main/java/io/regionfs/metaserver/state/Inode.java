@@ -253,8 +253,10 @@ class Inode {
             .setDevice(device())
             .setSealed(hasOrigin || Seals.isSealed(this))
             .setSealPending(Seals.isPending(this))
-            .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this))
-            .addAllCopies(Messages.numbers(layout.part(0).inSync()));
+            .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this));
+    if (layout.part(0).hasBackups()) {
+      message.addAllCopies(Messages.numbers(layout.part(0).inSync()));
+    }
     if (layout.isStriped()) {
       message
           .setStripeBytes(layout.stripeBytes())

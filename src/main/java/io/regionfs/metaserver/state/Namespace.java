@@ -407,7 +407,7 @@ public final class Namespace {
   /** Whether this node has the file open for writing, and no other one. */
   public boolean isOnlyWriter(long id, int node) {
     Inode inode = inodes.find(id);
-    return inode != null && inode.opens != null && inode.opens.writers().equals(List.of(node));
+    return inode != null && inode.opens != null && inode.opens.isOnlyWriter(node);
   }
 
   /**

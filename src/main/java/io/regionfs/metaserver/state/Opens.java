@@ -76,6 +76,10 @@ final class Opens {
     return nodes.entrySet().stream().filter(Map.Entry::getValue).map(Map.Entry::getKey).toList();
   }
 
+  boolean isOnlyWriter(int node) {
+    return writes(node) && (nodes.size() == 1 || writers().size() == 1);
+  }
+
   boolean writes(int node) {
     return nodes.getOrDefault(node, false);
   }
