@@ -73,11 +73,27 @@ public final class OriginFiles {
     return loadsItselfUntil - System.nanoTime() > 0;
   }
 
+  /** Whether this host could hold so many bytes, if it gave up its other replicas. */
+  boolean couldHold(long bytes) {
+    return bytes <= cached.roomBytes();
+  }
+
+  /**
+   * Whether a prefetch that this host cannot hold leaves the file to its keeper. A duplicate would
+   * push out files that only this host has.
+   */
+  boolean leavesToKeeper(Attributes file) {
+    return file.hasOrigin() && !loadsItself() && !keeps(file) && cached.find(file.inode()) == null;
+  }
+
+  private boolean keeps(Attributes file) {
+    return files.peers().keeperOf(file.inode()).equals(files.peers().self());
+  }
+
   /** A duplicate stops being one if its bytes have to come from the origin after all. */
   CachedReplica.OfCache describe(Attributes file) {
-    Peers peers = files.peers();
     boolean first =
-        peers.keeperOf(file.inode()).equals(peers.self()) && !peers.tracker().knows(file.inode());
+        keeps(file) && !files.peers().tracker().knowsOther(file.inode(), files.peers().self());
     return new CachedReplica.OfCache(cacheOf(file.inode()), !first);
   }
 

@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -46,6 +47,9 @@ final class Prefetches implements AutoCloseable {
   private final ExecutorService threads = DaemonThreads.pool(THREADS, "cache-prefetch");
   private final Map<Key, Task> tasks = new ConcurrentHashMap<>();
 
+  /** The tickets of the prefetches that are larger than this host. */
+  private final Set<Long> tooLarge = ConcurrentHashMap.newKeySet();
+
   private record Key(long ticket, InodeId inode) {}
 
   Prefetches(Metadata metadata, SealedFiles files) {
@@ -69,6 +73,9 @@ final class Prefetches implements AutoCloseable {
       task.askedNanos = System.nanoTime();
       asked.add(task);
     }
+    if (!files.origins().couldHold(prefetch.getBytesLeft())) {
+      tooLarge.add(prefetch.getTicket());
+    }
     for (int from = 0; from < added.size(); from += JOINED_TOGETHER) {
       new Batch(added.subList(from, Math.min(added.size(), from + JOINED_TOGETHER))).start();
     }
@@ -84,6 +91,7 @@ final class Prefetches implements AutoCloseable {
 
   void forgetAbandoned() {
     tasks.values().removeIf(task -> System.nanoTime() - task.askedNanos > ABANDONED_NANOS);
+    tooLarge.removeIf(ticket -> tasks.keySet().stream().noneMatch(key -> key.ticket == ticket));
   }
 
   @Override
@@ -155,7 +163,10 @@ final class Prefetches implements AutoCloseable {
         return finished.setBytes(fetch(batch)).build();
       } catch (FsException e) {
         LOG.debug("File {} is not prefetched: {}", key.inode, e.getMessage());
-        return finished.setError(e.detail()).build();
+        boolean gone = e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;
+        return finished
+            .setError(gone ? "it has changed or is gone: run the command again" : e.detail())
+            .build();
       }
     }
 
@@ -193,6 +204,22 @@ final class Prefetches implements AutoCloseable {
       if (file.hasOrigin()) {
         batch.join();
       }
+      boolean leftToKeeper = tooLarge.contains(key.ticket) && files.origins().leavesToKeeper(file);
+      if (leftToKeeper && isLoadedElsewhere(file)) {
+        return 0;
+      }
+      if (isLoadedHere(file)) {
+        return file.size();
+      }
+      if (leftToKeeper || !isLoadedElsewhere(file)) {
+        throw new FsException(
+            Errno.ENOSPC,
+            "the host has no free memory for it: remove files, or give it more --memory");
+      }
+      return 0;
+    }
+
+    private boolean isLoadedHere(Attributes file) {
       CachedReplica filling = replica;
       if (filling == null || filling.isEvicted()) {
         filling = files.begin(file, key.ticket);
@@ -201,15 +228,7 @@ final class Prefetches implements AutoCloseable {
       if (filling != null && !filling.isWhole()) {
         files.fetchOf(filling).complete();
       }
-      if (filling != null && !filling.isEvicted()) {
-        return file.size();
-      }
-      if (!isLoadedElsewhere(file)) {
-        throw new FsException(
-            Errno.ENOSPC,
-            "the host has no free memory for it: remove files, or give it more --memory");
-      }
-      return 0;
+      return filling != null && !filling.isEvicted();
     }
 
     /** A cache may be larger than one host. What counts is that its files leave the origin. */

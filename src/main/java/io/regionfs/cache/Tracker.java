@@ -2,6 +2,7 @@ package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import io.regionfs.proto.CachedAt;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -64,9 +65,10 @@ final class Tracker {
     return all.size() - 1;
   }
 
-  /** Whether any host may have a replica. */
-  boolean knows(InodeId file) {
-    return holders.containsKey(file.value());
+  /** Whether another host than this one may have a replica. */
+  synchronized boolean knowsOther(InodeId file, NodeId host) {
+    List<Holder> all = holders.get(file.value());
+    return all != null && all.stream().anyMatch(holder -> holder.replica.getNode() != host.value());
   }
 
   void forgetSilent() {

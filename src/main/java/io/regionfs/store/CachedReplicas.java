@@ -215,7 +215,7 @@ public final class CachedReplicas implements AutoCloseable {
   }
 
   /** The memory that regions leave to replicas. */
-  private long roomBytes() {
+  public long roomBytes() {
     return host.budget().limitBytes() - host.budget().usedBytes();
   }
 

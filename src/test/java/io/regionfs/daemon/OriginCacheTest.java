@@ -88,13 +88,19 @@ class OriginCacheTest {
   }
 
   @Test
-  void aPrefetchCountsOnlyTheBytesThatItsHostHasGot() throws Exception {
-    int files = write(12, MIB).size();
+  void aPrefetchLargerThanItsHostCountsWhatIsThereAndCanBeRepeated() throws Exception {
+    int files = write(48, MIB / 4).size();
     TestCache cache = add();
 
-    List<ReplicaMessages.Outcome> outcomes = hosts.prefetch(second, inodes(cache, files), 12 * MIB);
+    for (int run = 0; run < 2; run++) {
+      List<ReplicaMessages.Outcome> outcomes =
+          hosts.prefetch(second, inodes(cache, files), 12 * MIB);
 
-    assertThat(outcomes).contains(new ReplicaMessages.Outcome(true, 0, ""));
+      assertThat(outcomes).allMatch(outcome -> outcome.error().isEmpty());
+      assertThat(outcomes.stream().mapToLong(ReplicaMessages.Outcome::bytes).sum())
+          .isEqualTo(second.cached().status().bytes());
+      assertThat(cache.listed(first).loadedBytes()).isEqualTo(12 * MIB);
+    }
   }
 
   private List<byte[]> write(int files, int bytes) throws Exception {
