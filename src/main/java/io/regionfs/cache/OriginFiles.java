@@ -65,6 +65,8 @@ public final class OriginFiles {
   void prefetching(long bytes) {
     if (bytes > 0 && bytes <= cached.freeBytes()) {
       loadsItselfUntil = System.nanoTime() + PREFETCH_NANOS;
+    } else if (!couldHold(bytes)) {
+      loadsItselfUntil = System.nanoTime();
     }
   }
 

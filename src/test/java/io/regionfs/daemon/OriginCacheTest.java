@@ -100,6 +100,8 @@ class OriginCacheTest {
       assertThat(outcomes.stream().mapToLong(ReplicaMessages.Outcome::bytes).sum())
           .isEqualTo(second.cached().status().bytes());
       assertThat(cache.listed(first).loadedBytes()).isEqualTo(12 * MIB);
+      assertThat(hosts.prefetch(second, List.of(), 1))
+          .isEmpty(); // as the end of a command, which fits
     }
   }
 
