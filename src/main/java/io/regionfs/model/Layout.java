@@ -220,9 +220,9 @@ public record Layout(long version, long stripeBytes, List<ReplicaSet> parts) {
   }
 
   public Layout withWanted(int number) {
-    if (hasSeveralParts()
-        ? parts.stream().allMatch(part -> part.wanted() == number)
-        : wanted() == number) {
+    if (parts.size() == 1
+        ? wanted() == number
+        : parts.stream().allMatch(part -> part.wanted() == number)) {
       return this;
     }
     return new Layout(
