@@ -171,9 +171,7 @@ final class Peers {
   }
 
   private static List<CachedAt> ofFile(List<CachedAt> holders, CachedAt file) {
-    return holders.isEmpty()
-        ? holders
-        : holders.stream().filter(one -> one.getInode() == file.getInode()).toList();
+    return holders.stream().filter(one -> one.getInode() == file.getInode()).toList();
   }
 
   private List<CachedAt> others(List<CachedAt> holders, List<NodeId> living) {

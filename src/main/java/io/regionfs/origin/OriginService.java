@@ -162,10 +162,15 @@ public final class OriginService implements RpcHandler, AutoCloseable {
       return CompletableFuture.supplyAsync(
           () -> Reply.newBuilder().setValue(replicas.apply(file, range)).build(), forPrograms);
     }
-    byte[] bytes = new byte[range.getLength()];
-    return read(file, range, (address, length) -> Memory.get(address, bytes, 0, length))
-        .thenApply(
-            read -> read.toBuilder().setValue(UnsafeByteOperations.unsafeWrap(bytes)).build());
+    // Thousands of calls may wait for an origin, so none takes heap before its bytes have come.
+    Reply.Builder reply = Reply.newBuilder();
+    ReadSink intoReply =
+        (address, length) -> {
+          byte[] bytes = new byte[length];
+          Memory.get(address, bytes, 0, length);
+          reply.setValue(UnsafeByteOperations.unsafeWrap(bytes));
+        };
+    return read(file, range, intoReply).thenApply(done -> reply.build());
   }
 
   /**
