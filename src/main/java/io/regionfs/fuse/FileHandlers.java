@@ -263,9 +263,6 @@ final class FileHandlers implements AutoCloseable {
       // A program that touches a mapping at random gets only the pages that it asks for.
       if (opened.cache.missed(length) && !SystemCall.of(in.thread()).equals(SystemCall.FAULT)) {
         opened.cache.prefetch();
-      } else if (opened.cache.scanned(offset, length)
-          && SystemCall.of(in.thread()).equals(SystemCall.FAULT)) {
-        opened.cache.readAhead();
       }
       file.readPages(offset, length, out.staging(), out);
     } else {

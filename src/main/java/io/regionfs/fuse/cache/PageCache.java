@@ -133,7 +133,6 @@ public final class PageCache {
 
   /** One open file, as far as pages are concerned. */
   public final class Descriptor {
-    private final Scan scan = new Scan();
     private final CachedFile state;
     private final OpenFile file;
     private final boolean write;
@@ -224,23 +223,10 @@ public final class PageCache {
 
     /** Has the kernel read the whole file soon. */
     public void prefetch() {
-      prefetch(new Scan.Range(0, Long.MAX_VALUE));
-    }
-
-    /** Counts the same read. Returns whether {@link #readAhead} has become worthwhile. */
-    public boolean scanned(long offset, int bytes) {
-      return bytes > Prefetcher.SMALL_READ_BYTES && !state.isWritable() && scan.read(offset, bytes);
-    }
-
-    public void readAhead() {
-      prefetch(scan.ahead());
-    }
-
-    private void prefetch(Scan.Range range) {
       KernelInodes mounted = inodes;
       if (mounted != null) {
         prefetcher.start(
-            mounted, state, range, () -> state.readers() > 1 && revalidation.isTrusted(state));
+            mounted, state, () -> state.readers() > 1 && revalidation.isTrusted(state));
       }
     }
 

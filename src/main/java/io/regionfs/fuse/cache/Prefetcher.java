@@ -10,8 +10,7 @@ import java.util.function.BooleanSupplier;
 /**
  * Has the kernel read a whole file that programs read at random, as a database does. A small read
  * takes about as long as 128 KiB do in sequence. So this begins when the small reads have cost a
- * quarter of what the whole file will. It also reads ahead of a {@link Scan} through a mapping,
- * whose thread then need not allocate and clear the pages. Thread-safe.
+ * quarter of what the whole file will. Thread-safe.
  */
 final class Prefetcher {
   /** Larger reads are the kernel's own read-ahead. */
@@ -37,13 +36,13 @@ final class Prefetcher {
         && size <= (file.isWritable() ? MOST_WRITABLE_BYTES : MOST_BYTES);
   }
 
-  /** Reads a range in another thread, for as long as it is wanted. */
-  void start(KernelInodes inodes, CachedFile file, Scan.Range range, BooleanSupplier wanted) {
+  /** Reads the file in another thread, for as long as it is wanted. */
+  void start(KernelInodes inodes, CachedFile file, BooleanSupplier wanted) {
     if (running.tryAcquire()) {
       DaemonThreads.start(
           () -> {
             try {
-              read(inodes, file, range, wanted);
+              read(inodes, file, wanted);
             } finally {
               running.release();
               file.forgetMisses(); // further ones show that the kernel has dropped the pages
@@ -55,8 +54,7 @@ final class Prefetcher {
     }
   }
 
-  private static void read(
-      KernelInodes inodes, CachedFile file, Scan.Range range, BooleanSupplier wanted) {
+  private static void read(KernelInodes inodes, CachedFile file, BooleanSupplier wanted) {
     int path = inodes.open(file.inode, file.users());
     if (path < 0) {
       return;
@@ -68,12 +66,10 @@ final class Prefetcher {
     }
     long oneByte = Memory.allocate(1);
     try {
-      for (long at = range.from();
-          at < Math.min(range.to(), file.size()) && wanted.getAsBoolean();
-          at += PIECE_BYTES) {
+      for (long at = 0; at < file.size() && wanted.getAsBoolean(); at += PIECE_BYTES) {
         long unused = LibC.INSTANCE.syscall(READAHEAD, descriptor, at, PIECE_BYTES, 0, 0, 0);
         long earlier = at - (PIECES_IN_FLIGHT - 1) * PIECE_BYTES;
-        if (earlier >= range.from() && LibC.INSTANCE.pread(descriptor, oneByte, 1, earlier) < 0) {
+        if (earlier >= 0 && LibC.INSTANCE.pread(descriptor, oneByte, 1, earlier) < 0) {
           return;
         }
       }
