@@ -54,23 +54,17 @@ show() {
 # Ends the script unless it runs as root, saying what for.
 require_root() { is_root || fail "$1: run it as root"; }
 
-# apt_install PACKAGE...: installs Debian packages, by sudo for who is not root. One at a time on a machine: apt itself gives up.
+# apt_install PACKAGE...: installs Debian packages, by sudo for who is not root. Their services are neither started nor enabled.
 apt_install() {
-  local sudo=() log lock=/dev/null
+  local sudo=() log
   command -v apt-get >/dev/null || fail "this is no Debian: install what corresponds to $*"
-  if is_root; then
-    lock=/run/lock/regionfs-packages
-  else
+  if ! is_root; then
     command -v sudo >/dev/null || fail "missing; as root: apt-get install $*"
     sudo=(sudo)
   fi
   say "installing $*"
   log=$(mktemp)
-  if ! (
-    { ! is_root || flock -w 900 9; } &&
-      "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -q update &&
-      "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -q install -y --no-install-recommends "$@"
-  ) </dev/null >"$log" 2>&1 9>"$lock"; then
+  if ! "${sudo[@]}" "$top/scripts/setup.d/install" "$@" </dev/null >"$log" 2>&1; then
     tail -n 20 "$log" >&2
     rm -f "$log"
     fail "apt-get failed: see above"
@@ -89,20 +83,6 @@ need_packages() {
   done
   [ "${#wanted[@]}" -eq 0 ] || apt_install "${wanted[@]}"
 }
-
-# need_server COMMAND PACKAGE [SERVICE]: installs a server that is missing, but neither starts it nor lets the next boot do
-# so. SERVICE is what the package would enable.
-need_server() (
-  policy=/usr/sbin/policy-rc.d
-  ! command -v "$1" >/dev/null || exit 0
-  if [ ! -e "$policy" ]; then
-    trap 'rm -f "$policy"' EXIT
-    printf '#!/bin/sh\nexit 101\n' >"$policy"
-    chmod 755 "$policy"
-  fi
-  apt_install "$2"
-  [ $# -lt 3 ] || update-rc.d "$3" disable
-)
 
 # compile_tests CLASS: compiles the tests unless this class of them, a path without its suffix, is newer than the sources.
 compile_tests() {

@@ -11,18 +11,18 @@ shared=(regionfs)
 host() { local i=$1; shift; "$here/cluster" exec "$i" -- "$@"; }
 
 install_glusterfs() {
-  need_server glusterd glusterfs-server
+  need_packages glusterd:glusterfs-server
   need_packages mount.glusterfs:glusterfs-client
 }
 
 install_moosefs() {
-  need_server mfsmaster moosefs-master moosefs-master
-  need_server mfschunkserver moosefs-chunkserver moosefs-chunkserver
+  need_packages mfsmaster:moosefs-master
+  need_packages mfschunkserver:moosefs-chunkserver
   need_packages mfsmount:moosefs-client
 }
 
 install_sshfs() {
-  need_server sshd openssh-server ssh
+  need_packages sshd:openssh-server
   need_packages sshfs:sshfs
 }
 
