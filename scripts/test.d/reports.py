@@ -12,6 +12,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 TIMEOUT_TYPES = ("io.regionfs.testing.TimedOut", "java.util.concurrent.TimeoutException")
+# A failed assertion that a time-out carries along in its stack trace.
+FAILED_ASSERTION = re.compile(r"^\s*(Suppressed|Caused by): [\w.$]*(Assertion|MultipleFailures)\w*Error\b", re.MULTILINE)
 # More time-outs than these are no accident.
 MAX_RETRIED = 5
 
@@ -34,7 +36,7 @@ def failures_of(case: ElementTree.Element) -> list[Failure]:
         Failure(
             test,
             " ".join((problem.get("message") or problem.get("type") or "").split())[:300],
-            problem.get("type") in TIMEOUT_TYPES,
+            problem.get("type") in TIMEOUT_TYPES and not FAILED_ASSERTION.search(problem.text or ""),
             selector,
         )
         for problem in case

@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Polling;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.TimedOut;
 import java.io.BufferedReader;
@@ -74,13 +75,7 @@ class ReplicatedClusterIT extends SharedCluster {
   }
 
   private static void await(String what, BooleanSupplier condition) throws InterruptedException {
-    long end = System.nanoTime() + PATIENCE.toNanos();
-    while (!condition.getAsBoolean()) {
-      if (System.nanoTime() - end > 0) {
-        throw new TimedOut("waited too long: " + what);
-      }
-      Thread.sleep(50);
-    }
+    Polling.until(what, PATIENCE, Duration.ofMillis(50), condition);
   }
 
   private String leader() throws IOException, InterruptedException {

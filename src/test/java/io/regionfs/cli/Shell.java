@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Polling;
 import io.regionfs.testing.TimedOut;
 import java.io.IOException;
 import java.io.InputStream;
@@ -125,24 +126,24 @@ final class Shell {
 
   /** Polls until it holds. */
   static void await(String what, BooleanSupplier condition) throws InterruptedException {
-    long end = System.nanoTime() + PATIENCE.toNanos();
-    while (!condition.getAsBoolean()) {
-      if (System.nanoTime() - end > 0) {
-        throw new TimedOut("still not so after " + PATIENCE.toSeconds() + " s: " + what);
-      }
-      TimeUnit.MILLISECONDS.sleep(20);
-    }
+    Polling.until(what, PATIENCE, Duration.ofMillis(20), condition);
   }
 
   /** Waits until the programs have ended, each with exit code 0 and without a complaint. */
   static void awaitSuccess(List<Process> programs) throws IOException, InterruptedException {
+    List<ProcessHandle.Info> hanging = new ArrayList<>();
     for (Process program : programs) {
-      if (!program.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
-        throw new TimedOut("it hangs: " + program.info());
+      // One that hangs may wait for another that has failed.
+      if (!program.waitFor(hanging.isEmpty() ? PATIENCE.toSeconds() : 0, TimeUnit.SECONDS)) {
+        hanging.add(program.info());
+        continue;
       }
       assertThat(new String(program.getErrorStream().readAllBytes(), StandardCharsets.UTF_8))
           .isEmpty();
       assertThat(program.exitValue()).isZero();
+    }
+    if (!hanging.isEmpty()) {
+      throw new TimedOut("they hang: " + hanging);
     }
   }
 }

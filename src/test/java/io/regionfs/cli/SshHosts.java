@@ -1,13 +1,15 @@
 package io.regionfs.cli;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.posix.Processes;
-import io.regionfs.testing.TimedOut;
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -65,12 +67,8 @@ final class SshHosts implements AutoCloseable {
 
   /** Waits until RegionFS has left nothing on any host. */
   void awaitNoTraces() throws InterruptedException {
-    try {
-      Shell.await("nothing is left", () -> traces().isEmpty());
-    } catch (TimedOut e) {
-      System.out.println(traces());
-      throw e;
-    }
+    Polling.untilPassed(
+        Shell.PATIENCE, Duration.ofMillis(20), () -> assertThat(traces()).isEmpty());
   }
 
   /** What RegionFS has left on any host. */

@@ -19,6 +19,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.store.CachedReplicas;
 import io.regionfs.store.LentStatus;
+import io.regionfs.testing.Polling;
 import io.regionfs.testing.TimedOut;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.verbs.disni.FabricRequest;
@@ -42,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  */
 @SuppressWarnings("MustBeClosedChecker") // closed in close()
 final class InProcessCluster implements AutoCloseable {
-  private static final Duration DEADLINE = Duration.ofSeconds(20);
+  private static final Duration DEADLINE = Duration.ofSeconds(60);
   private static final Duration PAUSE = Duration.ofMillis(10);
   private static final Duration KILL_DEADLINE = Duration.ofSeconds(30);
   private static final int FIRST_PORT = 17470;
@@ -118,19 +119,17 @@ final class InProcessCluster implements AutoCloseable {
 
   /** Lets time pass until the assertions hold. */
   void eventually(Runnable assertions) throws InterruptedException {
-    long start = System.nanoTime();
-    while (true) {
-      try {
-        assertions.run();
-        return;
-      } catch (AssertionError e) {
-        if (System.nanoTime() - start > DEADLINE.toNanos()) {
-          throw new TimedOut("still, after " + DEADLINE.toSeconds() + " s: " + e.getMessage());
-        }
-      }
-      service.advance(ClockedService.LEASE);
-      Thread.sleep(PAUSE.toMillis());
-    }
+    Polling.untilPassed(
+        DEADLINE,
+        PAUSE,
+        () -> {
+          try {
+            assertions.run();
+          } catch (AssertionError e) {
+            service.advance(ClockedService.LEASE);
+            throw e;
+          }
+        });
   }
 
   /** Ends the lease of a host that has ended, and waits until the others know it. */

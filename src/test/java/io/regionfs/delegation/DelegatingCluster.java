@@ -23,7 +23,7 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.local.LocalTransport;
-import io.regionfs.testing.TimedOut;
+import io.regionfs.testing.Polling;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -35,7 +35,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -112,13 +111,7 @@ final class DelegatingCluster implements AutoCloseable {
 
   /** Returns when the condition holds. */
   static void await(String what, BooleanSupplier condition) {
-    long end = System.nanoTime() + LONG_LEASE.toNanos();
-    while (!condition.getAsBoolean()) {
-      if (System.nanoTime() - end > 0) {
-        throw new TimedOut("still waiting for: " + what);
-      }
-      LockSupport.parkNanos(5_000_000);
-    }
+    Polling.until(what, LONG_LEASE, Duration.ofMillis(5), condition);
   }
 
   /** Nobody reaches the service until {@link #heal}. */

@@ -11,13 +11,12 @@ import io.regionfs.model.AttributeChange.TimeChange;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.testing.TimedOut;
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -44,13 +43,7 @@ class TreeReadingTest {
   }
 
   private static void await(BooleanSupplier condition) {
-    long end = System.nanoTime() + Duration.ofMinutes(1).toNanos();
-    while (!condition.getAsBoolean()) {
-      if (System.nanoTime() - end > 0) {
-        throw new TimedOut("waited too long");
-      }
-      LockSupport.parkNanos(1_000_000);
-    }
+    Polling.until("the condition", Duration.ofMinutes(1), Duration.ofMillis(1), condition);
   }
 
   private InodeId empty(String name) {

@@ -9,7 +9,6 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.testing.TimedOut;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -48,7 +47,7 @@ class ListingsAheadTest {
     while (found.size() < count) {
       Long next = fetched.poll(30, TimeUnit.SECONDS);
       if (next == null) {
-        throw new TimedOut("only " + found + " were listed ahead");
+        throw new AssertionError("only " + found + " were listed ahead");
       }
       found.add(next);
     }

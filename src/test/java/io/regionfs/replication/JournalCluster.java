@@ -44,7 +44,6 @@ import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
-import io.regionfs.testing.TimedOut;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
@@ -133,7 +132,7 @@ final class JournalCluster implements AutoCloseable {
     long start = System.nanoTime();
     while (!condition.call()) {
       if (System.nanoTime() - start > PATIENCE.toNanos()) {
-        throw new TimedOut("not reached: " + what);
+        throw new AssertionError("not reached: " + what);
       }
       Thread.sleep(5);
     }

@@ -47,6 +47,19 @@ class ReportsTest {
   }
 
   @Test
+  void aTimeOutThatCarriesAFailedAssertionIsAWrongResult() throws Exception {
+    String late =
+        "<testcase classname='a.B' name='test()'><error type='%s'>late%n\t%s</error></testcase>";
+    String type = TimeoutException.class.getName();
+    report(late.formatted(type, "Suppressed: java.lang.InterruptedException"));
+    assertThat(ask("timeouts").exit()).isZero();
+    report(late.formatted(type, "Suppressed: java.lang.AssertionError: 3 files are left"));
+    assertThat(ask("timeouts").exit()).isOne();
+    report(late.formatted(type, "Caused by: org.opentest4j.AssertionFailedError: "));
+    assertThat(ask("timeouts").exit()).isOne();
+  }
+
+  @Test
   void manyTimeOutsAreNoAccident() throws Exception {
     report(failed("a.Slow", TimedOut.class, "").repeat(6));
     assertThat(ask("timeouts")).isEqualTo(new Verdict(1, ""));

@@ -76,7 +76,11 @@ class NameInvalidatorTest {
 
   private List<String> walk(InodeId directory) {
     caches.checkNames(directory, () -> true);
-    // A walk does not wait for a slow notice if the names are right.
+    return finishedNotices();
+  }
+
+  /** A walk does not wait for a slow notice if the names are right. */
+  private List<String> finishedNotices() {
     long start = System.nanoTime();
     while (caches.droppingPages() > 0) {
       if (System.nanoTime() - start > 30 * SECOND) {
@@ -149,8 +153,10 @@ class NameInvalidatorTest {
         () -> {
           caches.checkNames(ROOT, () -> true);
           assertThat(notices()).isEmpty();
+          assertThat(attributesAreCached()).isFalse();
         });
-    assertThat(attributesAreCached()).isFalse();
+    assertThat(finishedNotices()).as("once the lock is free").containsExactly("expire a");
+    assertThat(attributesAreCached()).isTrue();
   }
 
   @Test

@@ -8,7 +8,7 @@ import io.regionfs.metaserver.raft.RaftOptions.Role;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
-import io.regionfs.testing.TimedOut;
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -193,17 +193,7 @@ final class ReplicaCluster implements AutoCloseable {
   }
 
   static void until(String what, BooleanSupplier condition) {
-    long deadline = System.nanoTime() + DEADLINE.toNanos();
-    while (!condition.getAsBoolean()) {
-      if (System.nanoTime() > deadline) {
-        throw new TimedOut("not in time: " + what);
-      }
-      try {
-        Thread.sleep(10);
-      } catch (InterruptedException e) {
-        throw new AssertionError(e);
-      }
-    }
+    Polling.until(what, DEADLINE, Duration.ofMillis(10), condition);
   }
 
   @Override
