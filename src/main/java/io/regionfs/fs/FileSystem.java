@@ -171,6 +171,11 @@ public interface FileSystem {
     return false;
   }
 
+  /** Whether the file's bytes can change although this node has a lease on it. */
+  default boolean changesUnderLeases(Attributes file) {
+    return true;
+  }
+
   /** A buffer for reads and writes; the caller closes it. */
   TransferBuffer newBuffer(int bytes);
 

@@ -512,19 +512,22 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public boolean isCacheable(Attributes file) {
+    boolean local = !file.hasOrigin() && file.home().equals(self);
+    return local ? file.layout().hasSeveralParts() : !changesUnderLeases(file);
+  }
+
+  @Override
+  public boolean changesUnderLeases(Attributes file) {
     NodeId home = file.home();
-    if (file.hasOrigin()) {
-      return true;
-    }
-    if (home.equals(self)) {
-      return file.layout().hasSeveralParts();
+    if (file.hasOrigin() || home.equals(self)) {
+      return false;
     }
     Boolean program = programs.get(home);
     if (program == null) {
       program = metadata.node(home).program();
       programs.put(home, program);
     }
-    return !program;
+    return program;
   }
 
   @Override

@@ -24,6 +24,7 @@ import io.regionfs.fuse.protocol.RequestLayout.Read;
 import io.regionfs.fuse.protocol.RequestLayout.SetAttr;
 import io.regionfs.fuse.protocol.RequestLayout.Write;
 import io.regionfs.model.AttributeChange.Kill;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
@@ -86,6 +87,18 @@ final class FileHandlers implements AutoCloseable {
         cache.written(end);
       }
     }
+
+    void beforeDirect(long offset, long length) {
+      if (cache != null) {
+        cache.beforeDirect(offset, length);
+      }
+    }
+
+    void afterDirectWrite(long offset, long length) {
+      if (cache != null) {
+        cache.afterDirectWrite(offset, length);
+      }
+    }
   }
 
   /** The caller closes the parameters. */
@@ -115,7 +128,8 @@ final class FileHandlers implements AutoCloseable {
     int flags = kills ? open | FileSystem.OPEN_KILLS : open;
     OpenFile file = fileSystem.open(in.node(), flags, in.caller());
     boolean unused =
-        sendOpened(in, out, ReplyLayout.Header.BYTES, opened(in.node(), file, flags, in.thread()));
+        sendOpened(
+            in, out, ReplyLayout.Header.BYTES, opened(in.node(), file, flags, null, in.thread()));
   }
 
   /** The open file through which a SETATTR request changes the size; null if there is none. */
@@ -129,15 +143,10 @@ final class FileHandlers implements AutoCloseable {
   /** Answers CREATE or TMPFILE with an open file. */
   void sendCreated(
       Request in, Reply out, @Nullable Name name, long mark, FileSystem.Created created) {
-    int flags = in.int32(Create.FLAGS) | LibC.O_DIRECT; // there is nothing to cache yet
-    Opened opened = opened(created.attributes().inode(), created.file(), flags, in.thread());
+    Attributes made = created.attributes();
+    Opened opened = opened(made.inode(), created.file(), in.int32(Create.FLAGS), made, in.thread());
     entries.sendCreated(
-        out,
-        in.node(),
-        name,
-        mark,
-        created.attributes(),
-        () -> sendOpened(in, out, Entry.END, opened));
+        out, in.node(), name, mark, made, () -> sendOpened(in, out, Entry.END, opened));
   }
 
   private boolean sendOpened(Request in, Reply out, int at, Opened opened) {
@@ -167,7 +176,8 @@ final class FileHandlers implements AutoCloseable {
         | (keepsPages ? ReplyLayout.Open.KEEP_CACHE : 0);
   }
 
-  private Opened opened(InodeId inode, OpenFile file, int flags, int thread) {
+  private Opened opened(
+      InodeId inode, OpenFile file, int flags, @Nullable Attributes created, int thread) {
     try {
       BackingFile backing = file.backing();
       int inheritedId = passThrough.join(inode);
@@ -179,7 +189,7 @@ final class FileHandlers implements AutoCloseable {
           file,
           inheritedId == PassThrough.NONE ? backing : null,
           new DirectSplices.Pages(),
-          passed ? null : caches.pageCache().open(inode, file, flags, thread));
+          passed ? null : caches.pageCache().open(inode, file, flags, created, thread));
     } catch (RuntimeException e) {
       file.close();
       throw e;
@@ -258,6 +268,7 @@ final class FileHandlers implements AutoCloseable {
     }
     long offset = in.offset(Read.OFFSET);
     if ((in.int32(Read.READ_FLAGS) & Read.HAS_LOCK_OWNER) != 0) {
+      opened.beforeDirect(offset, length);
       file.read(offset, length, out.staging(), out);
     } else if (opened.cache != null && opened.cache.isCurrent()) {
       // A program that touches a mapping at random gets only the pages that it asks for.
@@ -311,10 +322,12 @@ final class FileHandlers implements AutoCloseable {
   private void write(Request in, Opened opened, long offset, int length) {
     OpenFile file = opened.file;
     boolean written = false;
+    boolean append = (in.int32(Write.OPEN_FLAGS) & LibC.O_APPEND) != 0;
+    long reach = append ? Long.MAX_VALUE - offset : length; // other hosts may have appended
+    opened.beforeDirect(offset, reach);
     try {
       boolean killsSetId = (in.int32(Write.WRITE_FLAGS) & Write.KILL_SET_ID) != 0;
       file.kill(killsSetId ? Kill.ALL : Kill.CAPABILITY);
-      boolean append = (in.int32(Write.OPEN_FLAGS) & LibC.O_APPEND) != 0;
       file.write(offset, in.buffer(), in.inBuffer(Write.DATA), length, append);
       written = true;
       if (wentThroughPages(opened, in.int32(Write.WRITE_FLAGS))) {
@@ -323,6 +336,7 @@ final class FileHandlers implements AutoCloseable {
       }
     } finally {
       opened.written(offset + length);
+      opened.afterDirectWrite(offset, reach);
       if (!written) {
         failedWrites.failed(in.thread(), in.int64(Handle.HANDLE));
       }

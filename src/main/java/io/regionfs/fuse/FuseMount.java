@@ -62,8 +62,13 @@ public final class FuseMount implements AutoCloseable {
   private @Nullable TransportReview review;
   private boolean closed;
 
-  /** A connection whose INIT has been answered. */
-  private record Connection(int fd, String device, TransportChoice transport, Runnable close) {}
+  /**
+   * A connection whose INIT has been answered.
+   *
+   * @param flags of that answer
+   */
+  private record Connection(
+      int fd, String device, long flags, TransportChoice transport, Runnable close) {}
 
   @SuppressWarnings("MustBeClosedChecker") // each thread closes its buffers
   private FuseMount(
@@ -87,9 +92,7 @@ public final class FuseMount implements AutoCloseable {
           default -> new DeviceChannel(fd);
         };
     this.service = new RequestService(channel, fileSystem, clock, options.squashRoot(), records);
-    if (options.pageCache()) {
-      service.pageCache().enable();
-    }
+    service.pageCache().configure(options.pageCache(), InitReply.mapsDirectFiles(connection.flags));
     this.handover = new MountHandover(fd, service, records, transport.transport());
     IntFunction<TransferBuffer> buffers = bytes -> handover.prepared(fileSystem.newBuffer(bytes));
     this.requestLoop =
@@ -171,7 +174,12 @@ public final class FuseMount implements AutoCloseable {
       mount =
           new FuseMount(
               mountPoint,
-              new Connection(session.descriptor(), deviceAt(mountPoint), transport, session::close),
+              new Connection(
+                  session.descriptor(),
+                  deviceAt(mountPoint),
+                  session.agreement().agreed(),
+                  transport,
+                  session::close),
               fileSystem,
               options,
               records);
@@ -245,7 +253,8 @@ public final class FuseMount implements AutoCloseable {
     FuseMount mount =
         new FuseMount(
             mountPoint,
-            new Connection(fd, agreed.device(), transport, () -> LibC.INSTANCE.close(fd)),
+            new Connection(
+                fd, agreed.device(), agreed.flags(), transport, () -> LibC.INSTANCE.close(fd)),
             fileSystem,
             options.withPageCache((agreed.flags() & InitReply.AUTO_INVAL_DATA) != 0),
             records);

@@ -66,7 +66,10 @@ final class InitReply {
 
   private static final long INIT_EXT = 1L << 30;
 
-  /** Shared mappings of direct_io files, from Linux 6.6; before, mmap(MAP_SHARED) is ENODEV. */
+  /**
+   * Shared mappings of direct_io files, from Linux 6.6. Before, mmap(MAP_SHARED) of them is ENODEV,
+   * so all files that may be mapped go through the {@link PageCache}.
+   */
   private static final long DIRECT_IO_ALLOW_MMAP = 1L << 36;
 
   /**
@@ -151,7 +154,8 @@ final class InitReply {
     if ((offered & needed) != needed || (needed != 0 && minor < RINGS_IN_ORDER)) {
       return false;
     }
-    long flags = offered & wanted & (minor < CACHES_NAMES ? ~READDIRPLUS : ~0L);
+    long forMappings = mapsDirectFiles(offered) ? 0 : AUTO_INVAL_DATA;
+    long flags = offered & (wanted | forMappings) & (minor < CACHES_NAMES ? ~READDIRPLUS : ~0L);
     agreed = flags;
     resends = (offered & HAS_RESEND) != 0;
     out.clear(Init.END);
@@ -167,6 +171,11 @@ final class InitReply {
     out.int32(Init.FLAGS2, (int) (flags >>> 32));
     out.int32(Init.MAX_STACK_DEPTH, (flags & PASSTHROUGH) == 0 ? 0 : STACK_DEPTH);
     return out.send(Init.END);
+  }
+
+  /** Whether a kernel with these flags makes shared mappings of files that it reads directly. */
+  static boolean mapsDirectFiles(long flags) {
+    return (flags & DIRECT_IO_ALLOW_MMAP) != 0;
   }
 
   /** The flags that {@link #send} has sent. */

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 final class CachedFile {
   static final long UNKNOWN_SIZE = -1;
 
+  /** The {@link #size} if the kernel may know any. */
+  static final long ANY_SIZE = Long.MAX_VALUE;
+
   /** No more threads are recorded that may have mapped the file. */
   private static final int MOST_USERS = 16;
 
@@ -37,6 +40,12 @@ final class CachedFile {
 
   /** How many of the readers read through the page cache. Written under the monitor. */
   private volatile int cachedReaders;
+
+  /** How many of these can store into a mapping. Written under the monitor. */
+  private volatile int cachedWriters;
+
+  /** The file may change although this node has a lease, or the page cache is off. */
+  private volatile boolean neverCurrent;
 
   /** Threads that have opened or locked the file. Empty if there were too many. */
   @GuardedBy("this")
@@ -116,29 +125,36 @@ final class CachedFile {
    *
    * @param since the generation from before the attributes were read
    */
-  synchronized boolean addCachedReader(OpenFile file, Attributes attributes, long since) {
+  synchronized boolean addCachedReader(
+      OpenFile file, boolean write, Attributes attributes, long since) {
     if (generation != since) {
       return false;
     }
-    readers.add(file);
-    cachedReaders = cachedReaders + 1;
-    size = Math.max(size, attributes.size());
-    if (told == null) {
-      told = attributes;
-    }
+    addCachedReader(file, write, attributes.size(), attributes);
     return true;
   }
 
-  /** Adds a reader of an earlier process that uses the page cache. The kernel may know any size. */
-  synchronized void addInheritedReader(OpenFile file) {
+  /**
+   * Adds a reader that uses the page cache.
+   *
+   * @param mostSize the kernel's size of the file is at most this
+   * @param attributes null if they are not known
+   */
+  synchronized void addCachedReader(
+      OpenFile file, boolean write, long mostSize, @Nullable Attributes attributes) {
     readers.add(file);
     cachedReaders = cachedReaders + 1;
-    size = Long.MAX_VALUE;
+    cachedWriters = cachedWriters + (write ? 1 : 0);
+    size = Math.max(size, mostSize);
+    if (told == null) {
+      told = attributes;
+    }
   }
 
-  synchronized void removeReader(OpenFile file, boolean cached) {
+  synchronized void removeReader(OpenFile file, boolean cached, boolean write) {
     readers.remove(file);
     cachedReaders = cachedReaders - (cached ? 1 : 0);
+    cachedWriters = cachedWriters - (cached && write ? 1 : 0);
     if (readers.isEmpty()) {
       size = UNKNOWN_SIZE;
       told = null;
@@ -147,6 +163,20 @@ final class CachedFile {
 
   boolean hasCachedReaders() {
     return cachedReaders > 0;
+  }
+
+  boolean hasCachedWriters() {
+    return cachedWriters > 0;
+  }
+
+  /** From now on {@link #confirm} does nothing. */
+  synchronized void distrust() {
+    neverCurrent = true;
+    current = false;
+  }
+
+  boolean isDistrusted() {
+    return neverCurrent;
   }
 
   /** One of the readers; null if there is none. */
@@ -173,7 +203,10 @@ final class CachedFile {
    * @param since the generation from before the lease was checked
    */
   synchronized void confirm(long since) {
-    if (generation == since && !current && readers.stream().allMatch(OpenFile::isUsable)) {
+    if (generation == since
+        && !current
+        && !neverCurrent
+        && readers.stream().allMatch(OpenFile::isUsable)) {
       current = true;
       misses = 0;
     }

@@ -30,7 +30,13 @@ import org.slf4j.LoggerFactory;
  * current. Otherwise the node drops the pages before it answers the GETATTR of a read.</b>
  *
  * <p>Attributes are valid no longer than the lease, so the rule also holds if the node is stopped
- * or cut off. Safe for use by many threads.
+ * or cut off.
+ *
+ * <p>Before Linux 6.6, only cached descriptors can have shared mappings. There every open that can
+ * read is cached, with or without a lease, and the same rule keeps its reads right. Those kernels
+ * also ignore the pages when a direct descriptor reads or writes, so the node drops them.
+ *
+ * <p>Safe for use by many threads.
  */
 public final class PageCache {
   private static final Logger LOG = LoggerFactory.getLogger(PageCache.class);
@@ -53,6 +59,7 @@ public final class PageCache {
   private final LongAdder recalls = new LongAdder();
   private volatile @Nullable KernelInodes inodes;
   private volatile boolean enabled;
+  private volatile boolean mapsDirectFiles = true;
 
   /**
    * @param hits cached opens that found the pages of an earlier one current
@@ -69,9 +76,16 @@ public final class PageCache {
     this.unleased = new UnleasedFiles(fileSystem, kernel, revalidation);
   }
 
-  /** The kernel has agreed to check the attributes before each read. */
-  public void enable() {
-    enabled = true;
+  /**
+   * Called before the first request. If any descriptor may be cached, the kernel has agreed to
+   * check the attributes before each read.
+   *
+   * @param underLeases whether pages can be current
+   * @param kernelMapsDirectFiles whether direct descriptors can have shared mappings
+   */
+  public void configure(boolean underLeases, boolean kernelMapsDirectFiles) {
+    enabled = underLeases;
+    mapsDirectFiles = kernelMapsDirectFiles;
   }
 
   void mounted(KernelInodes ofTheMount) {
@@ -86,17 +100,24 @@ public final class PageCache {
    * Decides how the kernel uses a file that is not passed through.
    *
    * @param flags of open(2)
-   * @return null if the page cache is off; otherwise the caller closes it, before the file
+   * @param created the attributes in the answer to CREATE; null for an OPEN
+   * @return null if no descriptor is cached; otherwise the caller closes it, before the file
    */
-  public @Nullable Descriptor open(InodeId inode, OpenFile file, int flags, int thread) {
-    if (!enabled) {
+  public @Nullable Descriptor open(
+      InodeId inode, OpenFile file, int flags, @Nullable Attributes created, int thread) {
+    if (!enabled && mapsDirectFiles) {
       return null;
     }
     boolean write = (flags & LibC.O_ACCMODE) != 0;
     Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, write);
 
     try {
-      descriptor.begin(isDirect(flags) || (write && files.wasStreamed(inode)));
+      if (!mapsDirectFiles && isMappable(flags)) {
+        descriptor.beginMappable(created);
+      } else {
+        descriptor.begin(
+            !enabled || created != null || isDirect(flags) || (write && files.wasStreamed(inode)));
+      }
     } catch (RuntimeException e) {
       descriptor.close();
       throw e;
@@ -118,7 +139,7 @@ public final class PageCache {
     descriptor.cached = known.cached();
     descriptor.reader = known.cached() || !(known.isWritten() || isDirect(known.flags()));
     if (descriptor.cached) {
-      descriptor.state.addInheritedReader(file);
+      descriptor.state.addCachedReader(file, known.isWritten(), CachedFile.ANY_SIZE, null);
     } else if (descriptor.reader) {
       descriptor.state.addDirectReader(file);
     }
@@ -129,6 +150,12 @@ public final class PageCache {
   /** Cached writes are split at pages, so appends stay direct. */
   private static boolean isDirect(int flags) {
     return (flags & (LibC.O_DIRECT | LibC.O_APPEND | LibC.O_TRUNC | LibC.O_WRONLY)) != 0;
+  }
+
+  /** Whether a mapping is possible, and matters more than atomic appends and O_DIRECT. */
+  private static boolean isMappable(int flags) {
+    int appending = (flags & LibC.O_ACCMODE) == 0 ? 0 : LibC.O_APPEND;
+    return (flags & (LibC.O_DIRECT | LibC.O_WRONLY | appending)) == 0;
   }
 
   /** One open file, as far as pages are concerned. */
@@ -168,18 +195,56 @@ public final class PageCache {
       cached =
           leased != null
               && !(write && leased.size() == 0)
-              && state.addCachedReader(file, leased, generation);
+              && state.addCachedReader(file, write, leased, generation);
       reader = cached || !(direct || write);
       if (reader && !cached) {
         state.addDirectReader(file);
       }
+      begun(generation);
+    }
+
+    /** Makes the descriptor cached, also if its pages cannot be current. */
+    private void beginMappable(@Nullable Attributes created) {
+      long generation = state.generation();
+      Attributes known = created;
+      boolean leased = false;
+      try {
+        if (known == null) {
+          leased = fileSystem.leasedNanos(state.inode) > 0;
+          known = fileSystem.attributes(state.inode);
+        }
+        if (!enabled || fileSystem.changesUnderLeases(known)) {
+          state.distrust();
+        }
+      } catch (FsException e) {
+        if (e.errno() == Errno.EINTR) {
+          throw e;
+        }
+        state.distrust(); // reads will report it
+      }
+      // Without a lease, another host may have shortened the file since the kernel asked.
+      boolean exact = created != null || (leased && generation == state.generation());
+      state.addCachedReader(
+          file, write, known != null && exact ? known.size() : CachedFile.ANY_SIZE, known);
+      cached = true;
+      reader = true;
+      begun(leased ? generation : NO_GENERATION);
+      if (!leased || !exact || state.isDistrusted()) {
+        dropAttributes.accept(state.inode);
+      }
+    }
+
+    /**
+     * @param generation from before the lease was checked, or none without a lease
+     */
+    private void begun(long generation) {
       // Pages that were read while nobody could change them have no twins.
       keepsPages = !write && revalidation.isTrusted(state);
       if (cached && keepsPages) {
         hits.increment();
         file.markRead();
       } else if (cached) {
-        misses.increment();
+        misses.add(enabled ? 1 : 0);
         droppedIn = generation;
       }
       if (reader) {
@@ -272,6 +337,23 @@ public final class PageCache {
       }
     }
 
+    /**
+     * Called before a read or write that does not go through the pages. Stores into mappings came
+     * earlier, so they have to reach the home first. Waits as {@link PageInvalidator#drop} does.
+     */
+    public void beforeDirect(long offset, long length) {
+      if (!mapsDirectFiles && !cached && state.hasCachedWriters()) {
+        file.dropPages(offset, length);
+      }
+    }
+
+    /** Called before the answer to such a write, so that mappings show its bytes. Waits too. */
+    public void afterDirectWrite(long offset, long length) {
+      if (!mapsDirectFiles && !cached && state.hasCachedReaders()) {
+        file.dropPages(offset, length);
+      }
+    }
+
     /** Counts a large cached write. After many, the file's next opens for writing are direct. */
     public void streamed(int bytes) {
       streamedBytes.add(bytes);
@@ -296,7 +378,7 @@ public final class PageCache {
       if (reader) {
         state.revalidation.lock();
         try {
-          state.removeReader(file, cached);
+          state.removeReader(file, cached, write);
         } finally {
           state.revalidation.unlock();
         }

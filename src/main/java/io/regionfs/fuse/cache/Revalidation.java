@@ -130,9 +130,12 @@ final class Revalidation {
         kernel.drop(file.inode.value(), known, Long.MAX_VALUE);
       }
     } while (file.shortenings.get() != shortenings && ++attempt < ATTEMPTS);
-    if (told != null && (size < known || otherRights)) {
-      withInode(file, thread, inode -> impose(file, inode, reader, told, new AtomicLong()));
-    } else {
+    boolean reached =
+        told != null
+            && (size < known || otherRights)
+            && withInode(
+                file, thread, inode -> impose(file, inode, reader, told, new AtomicLong()));
+    if (!reached) {
       file.mayKnowSize(size);
       kernel.raiseSize(file.inode.value(), size);
     }
@@ -156,7 +159,8 @@ final class Revalidation {
     boolean[] done = {false};
     if (told != null) {
       file.shortenings.incrementAndGet();
-      withInode(file, thread, inode -> done[0] = awaitImposed(file, inode, reader, told));
+      boolean unused =
+          withInode(file, thread, inode -> done[0] = awaitImposed(file, inode, reader, told));
       file.shortenings.incrementAndGet();
     }
     return done[0];
@@ -196,18 +200,21 @@ final class Revalidation {
   /**
    * Runs the work with a descriptor of the kernel's inode. If the inode cannot be reached, the
    * kernel learns of a smaller size from the first READ that ends early.
+   *
+   * @return whether the work has run
    */
-  private void withInode(CachedFile file, int thread, IntConsumer work) {
+  private boolean withInode(CachedFile file, int thread, IntConsumer work) {
     KernelInodes mounted = inodes.get();
     List<Integer> threads = new ArrayList<>(List.of(thread));
     threads.addAll(file.users());
     int descriptor = mounted == null ? -1 : mounted.open(file.inode, threads);
     if (descriptor < 0) {
       LOG.debug("The kernel's inode {} cannot be reached", file.inode);
-      return;
+      return false;
     }
     try {
       work.accept(descriptor);
+      return true;
     } finally {
       LibC.INSTANCE.close(descriptor);
     }

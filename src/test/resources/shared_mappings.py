@@ -1,0 +1,133 @@
+"""Programs of SharedMappingsIT. Arguments: a function, and one new file as this host and as another one see it."""
+import errno
+import fcntl
+import mmap
+import os
+import re
+import sys
+
+PAGE = 4096
+SIZE = 40 * PAGE
+name, here, there = sys.argv[1:]
+
+
+def whole(path):
+    with open(path, 'rb') as file:
+        return file.read()
+
+
+def mapped(flags=os.O_RDWR):
+    fd = os.open(here, flags)
+    os.ftruncate(fd, SIZE)
+    return fd, mmap.mmap(fd, SIZE)
+
+
+def every_open():
+    """New, empty and truncated files, and those that another host is writing."""
+    def store(flags, text):
+        fd, mapping = mapped(flags)
+        with mapping, open(here, 'rb') as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as reader:
+            mapping[-len(text):] = text
+            assert reader[-len(text):] == text
+            mapping.flush()
+        os.close(fd)
+        assert whole(there) == text.rjust(SIZE, b'\0'), text
+    store(os.O_RDWR | os.O_CREAT | os.O_EXCL, b'new')
+    store(os.O_RDWR | os.O_TRUNC, b'cut')
+    os.unlink(here)
+    writer = os.open(there, os.O_WRONLY | os.O_CREAT)
+    store(os.O_RDWR, b'empty')
+    store(os.O_RDWR, b'written')
+    os.close(writer)
+
+
+def other_descriptors():
+    """A mapping agrees with reads and writes of its host, also with those that pass the pages by."""
+    fd, mapping = mapped(os.O_RDWR | os.O_CREAT)
+    expected = bytearray(SIZE)
+    writers = [os.open(here, flags) for flags in (os.O_WRONLY, os.O_RDWR, os.O_RDWR | os.O_DIRECT)]
+    readers = [os.open(here, flags) for flags in (os.O_RDONLY, os.O_RDONLY | os.O_DIRECT, os.O_RDWR | os.O_APPEND)]
+    for step in range(1, 19):
+        at, text = step * 3001, bytes([step]) * (step * step * 250)
+        mapping[at - 1:at + 1] = expected[at - 1:at + 1] = b'ss'  # the write replaces the second one
+        os.pwrite(writers[step % 3], text, at)
+        expected[at:at + len(text)] = text
+        assert mapping[:] == expected, step
+        mapping[step] = expected[step] = step
+        assert os.pread(readers[step // 3 % 3], SIZE, 0) == expected, step
+    os.ftruncate(fd, SIZE - 4)
+    assert mapping[-5] == 0
+    os.write(readers[2], b'tail')
+    expected[-4:] = b'tail'
+    assert mapping[:] == expected
+    mapping.flush()
+    assert whole(there) == expected
+
+
+def locked_counter():
+    """Two hosts count in one page, and each keeps a byte of its own there."""
+    first = mapped(os.O_RDWR | os.O_CREAT)
+    other = os.open(there, os.O_RDWR)
+    hosts = [first, (other, mmap.mmap(other, SIZE))]
+    for step in range(20):
+        fd, mapping = hosts[step % 2]
+        mapping[1 + step % 2] = step
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        assert mapping[0] == mapping[-1] == step
+        mapping[0] = mapping[-1] = step + 1
+        fcntl.flock(fd, fcntl.LOCK_UN)
+    assert whole(here)[:3] == whole(there)[:3] == bytes([20, 18, 19])
+
+
+def fresh_reads():
+    """Descriptors that can be mapped see each change of another host, and so does a mapping after an open."""
+    fd = os.open(here, os.O_RDWR | os.O_CREAT)
+    writer = os.open(there, os.O_RDWR)
+    reader = os.open(here, os.O_RDONLY)
+    expected = bytearray()
+    for step in range(1, 25):
+        if step % 4 == 0:
+            del expected[len(expected) // 2:]
+            os.ftruncate(writer, len(expected))
+        else:
+            at, text = len(expected) if step % 2 else 7, bytes([step]) * 3001
+            os.pwrite(writer, text, at)
+            expected[at:at + len(text)] = text
+        assert os.pread([fd, reader, reader][step % 3], SIZE, 0) == expected, step
+    mapping = mmap.mmap(fd, len(expected))
+    assert mapping[:] == expected
+    os.pwrite(writer, b'new', 0)
+    os.close(os.open(here, os.O_RDONLY))
+    assert mapping[:3] == b'new'
+
+
+def appends():
+    """Lines that cross pages stay whole, while the file is mapped."""
+    _, mapping = mapped(os.O_RDWR | os.O_CREAT)
+    assert mapping[0] == 0
+    children = []
+    for letter, path, mode in (b'a', here, os.O_RDWR), (b'b', here, os.O_WRONLY), (b'c', there, os.O_RDWR):
+        children.append(os.fork())
+        if children[-1] == 0:
+            fd = os.open(path, mode | os.O_APPEND)
+            os._exit(any(os.write(fd, letter * 9000 + b'\n') != 9001 for _ in range(15)))
+    assert [os.waitpid(child, 0)[1] for child in children] == [0] * 3
+    assert sorted(whole(here)[SIZE:].split()) == sorted([letter * 9000 for letter in (b'a', b'b', b'c')] * 15)
+
+
+def direct_descriptors():
+    """Linux before 6.6 cannot map a descriptor whose reads and writes pass the pages by."""
+    mapped(os.O_RDWR | os.O_CREAT)
+    for flags in os.O_APPEND, os.O_DIRECT:
+        try:
+            mapping = mmap.mmap(os.open(here, os.O_RDWR | flags), SIZE)
+        except OSError as error:
+            assert error.errno == errno.ENODEV
+            assert tuple(map(int, re.findall(r'\d+', os.uname().release)[:2])) < (6, 6)
+            continue
+        mapping[0] += 1
+        mapping.flush()
+        assert whole(there)[0] == mapping[0] > 0
+
+
+globals()[name]()
