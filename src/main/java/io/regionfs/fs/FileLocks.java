@@ -38,7 +38,10 @@ final class FileLocks {
 
   /** Has the kernel write back and drop a file's mapped pages, when a lock is taken or released. */
   interface PageRefresh {
-    void refresh(InodeId inode);
+    /**
+     * @param always also if locks leave the pages of this file or mount alone
+     */
+    void refresh(InodeId inode, boolean always);
   }
 
   FileLocks(
@@ -120,9 +123,17 @@ final class FileLocks {
    */
   void writePages(Runnable write) {
     HeldLocks.State all = table.of(inode);
-    requireKept(all);
-    write(all, write);
-    requireKept(table.of(inode));
+    try {
+      requireKept(all);
+      if (all.lostLeases() >= 0 && all.lostLeases() != nodeLease.lost().getAsLong()) {
+        throw lost();
+      }
+      write(all, write);
+      requireKept(table.of(inode));
+    } catch (FsException e) {
+      table.writeBackFailed(inode);
+      throw e;
+    }
   }
 
   private void write(HeldLocks.State locks, Runnable write) {
@@ -185,7 +196,7 @@ final class FileLocks {
       metadata.lock(inode, message(request), wait, held);
     } while (!table.taken(holder, request, this, lease, lostLeases));
     if (mapped) {
-      pages.refresh(inode);
+      pages.refresh(inode, false);
     }
     recordTaken(request); // only now, because the next process would not refresh the pages for it
   }
@@ -194,15 +205,24 @@ final class FileLocks {
     if (!table.meets(holder, request.first(), request.last())) {
       return;
     }
-    boolean held = !table.isLost(holder);
-    if (held && mapped) {
-      pages.refresh(inode);
+    if (mapped) {
+      pages.refresh(inode, mayLeaveStores(holder));
     }
     recordReleasing(holder, request.first(), request.last());
-    if (held) {
+    if (!table.isLost(holder)) {
       metadata.unlock(inode, message(request));
     }
     table.given(holder, request.first(), request.last());
+  }
+
+  /**
+   * Whether the kernel has to drop its pages before a lock of this holder ends. Until then {@link
+   * #writePages} refuses what was stored under a lost lock. Afterwards it would write these bytes,
+   * even refused ones, together with the next store into their page.
+   */
+  private boolean mayLeaveStores(Holder holder) {
+    return !nodeLease.held().getAsBoolean()
+        || table.mayLeaveStores(holder, nodeLease.lost().getAsLong());
   }
 
   private static Lock message(LockRequest request) {
@@ -240,11 +260,14 @@ final class FileLocks {
   }
 
   /**
-   * Ends all locks of one owner. Refreshes no pages, as the kernel has already written back what
-   * programs changed through mappings.
+   * Ends all locks of one owner. The kernel has already tried to write back what programs changed
+   * through mappings.
    */
   private void end(Holder holder) {
     if (table.meets(holder, 0, Long.MAX_VALUE)) {
+      if (mayLeaveStores(holder)) {
+        pages.refresh(inode, true);
+      }
       recordReleasing(holder, 0, Long.MAX_VALUE);
       if (!table.isLost(holder)) {
         metadata.endLocks(inode, holder.owner(), holder.flock());

@@ -51,6 +51,9 @@ final class HeldLocks {
 
     boolean lost;
 
+    /** A write-back has failed under these locks, so the kernel's pages may have its bytes. */
+    boolean unsavedStores;
+
     Held(long lostLeases) {
       this.lostLeases = lostLeases;
     }
@@ -99,6 +102,21 @@ final class HeldLocks {
   synchronized boolean isLost(Holder holder) {
     Held own = find(holder);
     return own != null && own.lost;
+  }
+
+  /** Changed pages of the inode could not be written back. */
+  synchronized void writeBackFailed(InodeId inode) {
+    held.getOrDefault(inode, Map.of()).values().forEach(own -> own.unsavedStores = true);
+  }
+
+  /**
+   * Whether the kernel's pages may have stores that must not outlast the holder's locks.
+   *
+   * @param lostLeases of {@link NodeLease}, now
+   */
+  synchronized boolean mayLeaveStores(Holder holder, long lostLeases) {
+    Held own = find(holder);
+    return own != null && (own.lost || own.unsavedStores || own.lostLeases != lostLeases);
   }
 
   /** Records that the holder has released these bytes. */

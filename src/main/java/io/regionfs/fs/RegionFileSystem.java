@@ -340,8 +340,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
    * wrote under the lock before, and others see what the owner stored. This refreshes the whole
    * file, because a lock may protect data anywhere in it.
    */
-  private void refreshAtLock(InodeId inode) {
-    if (coherence != Coherence.NONE && needsRefresh(inode)) {
+  private void refreshAtLock(InodeId inode, boolean always) {
+    if (always || (coherence != Coherence.NONE && needsRefresh(inode))) {
       refresh(inode);
     }
   }

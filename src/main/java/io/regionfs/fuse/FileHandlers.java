@@ -300,8 +300,7 @@ final class FileHandlers implements AutoCloseable {
     checkEnd(offset, length);
     int flags = in.int32(Write.WRITE_FLAGS);
     if ((flags & Write.FROM_CACHE) != 0) {
-      // Pages are written back to their own offset, even if the file was opened with O_APPEND.
-      opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
+      writePages(in, opened, offset, length);
     } else {
       write(in, opened, offset, length);
     }
@@ -310,6 +309,16 @@ final class FileHandlers implements AutoCloseable {
     if (length > MOST_KEPT_WRITE_BYTES && opened.cache != null && wentThroughPages(opened, flags)) {
       opened.cache.streamed(length);
       opened.file.dropPages(offset, length); // nobody waits for this thread any more
+    }
+  }
+
+  /** Pages are written back to their own offset, even if the file was opened with O_APPEND. */
+  private static void writePages(Request in, Opened opened, long offset, int length) {
+    try {
+      opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
+    } catch (FsException e) {
+      opened.written(offset + length); // reads must not find the refused bytes in the pages
+      throw e;
     }
   }
 

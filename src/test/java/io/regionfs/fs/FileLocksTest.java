@@ -3,6 +3,7 @@ package io.regionfs.fs;
 import static io.regionfs.fs.Files.O_RDWR;
 import static io.regionfs.fs.Files.refusal;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.params.provider.Arguments.arguments;
 
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.FileSystem.ForgetListener;
@@ -17,9 +18,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Locks of open files on two nodes. */
 class FileLocksTest {
@@ -203,6 +208,55 @@ class FileLocksTest {
       another.writePages(0, page, 0, 4);
     }
     another.close();
+  }
+
+  /** When a program stores, and what the kernel does before the lock ends. */
+  enum LateStore {
+    BEFORE_THE_LOSS,
+    AFTER_THE_LOSS,
+    BEFORE_THE_LOSS_IS_KNOWN,
+    WRITTEN_BACK_IN_VAIN
+  }
+
+  static Stream<Arguments> lateStores() {
+    return Stream.of(LateStore.values())
+        .flatMap(
+            store -> Stream.of("unlock", "close", "release").map(end -> arguments(store, end)));
+  }
+
+  @ParameterizedTest
+  @MethodSource("lateStores")
+  void whatIsStoredUnderALostLockNeverReachesTheFile(LateStore store, String end) {
+    OpenFile locked = one.open(inode, O_RDWR, Files.CALLER);
+    try (PageCache mapping = new PageCache(one, inode, one.open(inode, O_RDWR, Files.CALLER))) {
+      locked.lock(posix(1, Kind.EXCLUSIVE, 0, END), false);
+      mapping.store(0, store == LateStore.BEFORE_THE_LOSS ? 'A' : 't');
+      service.rejoin(1);
+      lostLeases.incrementAndGet();
+      if (store != LateStore.BEFORE_THE_LOSS_IS_KNOWN) {
+        one.reopenAll();
+      }
+      there.lock(posix(1, Kind.EXCLUSIVE, 0, END), false);
+      files.write(there, 0, "B");
+      if (store != LateStore.BEFORE_THE_LOSS) {
+        mapping.store(0, 'A');
+      }
+      if (store == LateStore.WRITTEN_BACK_IN_VAIN) {
+        assertThat(refusal(mapping::writeBack)).contains(Errno.EIO);
+      }
+      switch (end) {
+        case "unlock" -> locked.lock(posix(1, Kind.UNLOCK, 0, END), false);
+        case "close" -> locked.flush(1);
+        default -> locked.close();
+      }
+      if (store != LateStore.WRITTEN_BACK_IN_VAIN) {
+        assertThat(refusal(mapping::writeBack)).contains(Errno.EIO);
+      }
+      mapping.store(1, 'C');
+      mapping.writeBack();
+      assertThat(files.read(there, 0, 10)).isEqualTo("BCxt");
+    }
+    locked.close();
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.regionfs.fs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
 import java.util.Arrays;
@@ -9,6 +10,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a kernel keeps of one file for the mappings of one node, as far as a file system can tell:
@@ -36,6 +38,9 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
 
   @GuardedBy("this")
   private int readingPages;
+
+  @GuardedBy("this")
+  private @Nullable FsException failure;
 
   /**
    * Becomes the node's listener.
@@ -139,12 +144,27 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
         });
   }
 
-  /** msync(2); pages stay. */
+  /** msync(2); pages stay. It reports a failure once, also that of an earlier write-back. */
   synchronized void writeBack() {
+    writeDirty();
+    FsException unreported = failure;
+    failure = null;
+    if (unreported != null) {
+      throw unreported;
+    }
+  }
+
+  /** Pages count as clean afterwards, even if their write has failed. */
+  @GuardedBy("this")
+  private void writeDirty() {
     for (long number : Set.copyOf(dirty)) {
       byte[] page = pages.getOrDefault(number, new byte[0]);
       Memory.put(writeBuffer.address(), page, 0, page.length);
-      file.writePages(number * PAGE, writeBuffer, 0, page.length);
+      try {
+        file.writePages(number * PAGE, writeBuffer, 0, page.length);
+      } catch (FsException e) {
+        failure = e;
+      }
     }
     dirty.clear();
   }
@@ -160,7 +180,7 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
           throw new IllegalStateException(e);
         }
       }
-      writeBack();
+      writeDirty();
       pages.keySet().removeIf(number -> number * PAGE + PAGE > offset && number * PAGE < end);
     }
   }
