@@ -145,13 +145,16 @@ public final class ClusterClient implements AutoCloseable {
         options.name() == null
             ? Addresses.hostName() + "-" + ProcessHandle.current().pid()
             : options.name();
-    return Session.join(
-        transports,
-        metadata,
-        dispatcher,
-        new Membership.Identity(
-            name, key, calls.address(), memory.address(), options.readOnly(), true),
-        options.name() == null ? name + "-" + Integer.toHexString((int) key) : null);
+    Session session =
+        Session.join(
+            transports,
+            metadata,
+            dispatcher,
+            new Membership.Identity(
+                name, key, calls.address(), memory.address(), options.readOnly(), true),
+            options.name() == null ? name + "-" + Integer.toHexString((int) key) : null);
+    session.identify(dispatcher, memory);
+    return session;
   }
 
   /** Does what the metadata service asks of this program. */

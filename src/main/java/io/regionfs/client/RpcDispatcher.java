@@ -3,9 +3,11 @@ package io.regionfs.client;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.rpc.ClusterMember;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
+import io.regionfs.verbs.FabricListener;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -18,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 public final class RpcDispatcher implements RpcHandler {
   private final boolean keepsMetadata;
   private final boolean onReadOnlyHost;
+  private volatile @Nullable CallGate gate;
   private volatile @Nullable RpcHandler metadata;
   private volatile @Nullable RpcHandler home;
   private volatile @Nullable RpcHandler recalls;
@@ -66,8 +69,28 @@ public final class RpcDispatcher implements RpcHandler {
     origins = handler;
   }
 
+  /**
+   * Called when the process has joined its cluster.
+   *
+   * @param memory accepts its one-sided connections
+   */
+  public void joinedAs(ClusterMember self, FabricListener memory) {
+    gate = new CallGate(self, memory);
+  }
+
   @Override
   public void handle(Request request, RpcResponder responder) {
+    CallGate joined = gate;
+    if (joined != null) {
+      joined.admit(request, responder, this::route);
+    } else if (request.getTicket() != 0 || (request.hasAddressee() && !request.hasRecall())) {
+      responder.reply(Refusal.misdirected("the process at this address has not joined yet"));
+    } else {
+      route(request, responder); // the join itself may wait for a recall
+    }
+  }
+
+  private void route(Request request, RpcResponder responder) {
     switch (request.getCallCase()) {
       case PING -> responder.reply(Reply.getDefaultInstance());
       case HOME -> pass(home, request, responder);

@@ -11,6 +11,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Resumption;
+import io.regionfs.verbs.FabricListener;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -70,6 +71,17 @@ public record Session(
           Membership.join(metadata, identity.named(otherName), resumption),
           otherName);
     }
+  }
+
+  /**
+   * Lets this process prove to other hosts who it is, in its calls and in theirs. To be called
+   * right after the join.
+   *
+   * @param memory accepts its one-sided connections
+   */
+  public void identify(RpcDispatcher dispatcher, FabricListener memory) {
+    transports.calls().joinedAs(membership.member());
+    dispatcher.joinedAs(membership.member(), memory);
   }
 
   public NodeId node() {

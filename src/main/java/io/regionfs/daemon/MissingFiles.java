@@ -35,7 +35,7 @@ record MissingFiles(Metadata metadata, RpcTransport transport) {
     if (!home.alive()) {
       return new FileMessages.Missing(List.of(), home.name());
     }
-    try (RpcClient client = transport.client(home.rpc())) {
+    try (RpcClient client = transport.clientOf(home.id(), home.rpc(), home.readOnly())) {
       return new FileMessages.Missing(lost(client, home, request.inodes()), null);
     } catch (RpcException e) {
       LOG.debug("{} does not answer", home.name(), e);
@@ -92,7 +92,7 @@ record MissingFiles(Metadata metadata, RpcTransport transport) {
         Request.newBuilder().setClientId(1).setHome(HomeCall.newBuilder().setCache(ask)).build();
     for (ClusterNode node : metadata.recentNodes()) {
       if (node.isLender() && node.knowsLayouts()) {
-        try (RpcClient client = transport.client(node.rpc())) {
+        try (RpcClient client = transport.clientOf(node.id(), node.rpc(), node.readOnly())) {
           restored.addAll(client.call(request, DEADLINE).getHome().getCache().getInodesList());
         } catch (RpcException e) {
           LOG.debug("{} does not answer", node.name(), e);

@@ -51,7 +51,13 @@ final class MoveControl {
   private final RenewedValue<Boolean> busy;
 
   /** Those of the hosts that lend memory now. */
-  private final Map<InetSocketAddress, RpcClient> clients = new ConcurrentHashMap<>();
+  private final Map<Peer, RpcClient> clients = new ConcurrentHashMap<>();
+
+  private record Peer(NodeId node, InetSocketAddress address) {
+    Peer(ClusterNode host) {
+      this(host.id(), host.rpc());
+    }
+  }
 
   /**
    * @param metadata waits for the service, but not without limit
@@ -77,10 +83,9 @@ final class MoveControl {
   }
 
   private void forgetOthers(List<ClusterNode> lenders) {
-    Set<InetSocketAddress> known =
-        lenders.stream().map(ClusterNode::rpc).collect(Collectors.toSet());
-    for (InetSocketAddress address : List.copyOf(clients.keySet())) {
-      RpcClient gone = known.contains(address) ? null : clients.remove(address);
+    Set<Peer> known = lenders.stream().map(Peer::new).collect(Collectors.toSet());
+    for (Peer peer : List.copyOf(clients.keySet())) {
+      RpcClient gone = known.contains(peer) ? null : clients.remove(peer);
       if (gone != null) {
         gone.close();
       }
@@ -195,7 +200,9 @@ final class MoveControl {
   @SuppressWarnings("MustBeClosedChecker") // closed by the transport, or when the host is gone
   private HomeReply call(ClusterNode node, HomeCall call) {
     try {
-      RpcClient client = clients.computeIfAbsent(node.rpc(), transport::client);
+      RpcClient client =
+          clients.computeIfAbsent(
+              new Peer(node), peer -> transport.clientOf(peer.node, peer.address, false));
       Reply reply =
           client.call(Request.newBuilder().setClientId(1).setHome(call).build(), DEADLINE);
       if (reply.getErrno() != 0) {

@@ -714,6 +714,7 @@ public final class Node implements ServingProcess {
               identity,
               otherName,
               succession == null ? null : succession.beforeJoining(metadata));
+      member.identify(dispatcher, ports.memory());
       return member;
     } catch (FsException e) {
       if (e.errno() == Errno.EPERM) {

@@ -64,7 +64,7 @@ record QuotaChecker(MetadataClient metadata, RpcTransport transport) {
                 HomeCall.newBuilder()
                     .setCheckAllowances(CheckAllowances.newBuilder().setRepair(repair)))
             .build();
-    try (RpcClient client = transport.client(node.rpc())) {
+    try (RpcClient client = transport.clientOf(node.id(), node.rpc(), node.readOnly())) {
       Reply reply = client.call(request, DEADLINE);
       if (reply.getErrno() != 0) {
         return new QuotaMessages.HostChecked(node.name(), null, null, reply.getDetail());

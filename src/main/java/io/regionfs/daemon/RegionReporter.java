@@ -214,7 +214,7 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
 
   private Reply call(ClusterNode home, HomeCall.Builder call) {
     Request request = Request.newBuilder().setClientId(1).setHome(call).build();
-    try (RpcClient client = transport.client(home.rpc())) {
+    try (RpcClient client = transport.clientOf(home.id(), home.rpc(), home.readOnly())) {
       return client.call(request, DEADLINE);
     } catch (RpcException e) {
       throw new CommandException(

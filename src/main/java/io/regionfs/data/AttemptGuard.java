@@ -47,6 +47,11 @@ public final class AttemptGuard {
     return check == null ? operation : () -> run(check, operation);
   }
 
+  /** Whether this thread's operation depends on a right, such as a lock. */
+  static boolean isSet() {
+    return CHECK.get() != null;
+  }
+
   /** To be called before each attempt. */
   public static void check() {
     Runnable check = CHECK.get();

@@ -49,7 +49,7 @@ final class HomeClient {
       throws RpcException, InterruptedException {
     long sequence = begin();
     try {
-      return granted(link.client().call(request(sequence, call), deadline));
+      return granted(link.call(request(sequence, call), deadline));
     } finally {
       end(sequence);
     }
@@ -100,7 +100,7 @@ final class HomeClient {
         numbered = request(begin(), call);
         request = numbered;
       }
-      Reply reply = link.client().call(numbered, deadline);
+      Reply reply = link.call(numbered, deadline);
       if (reply.getErrno() == Errno.EAGAIN.code() && !againIsAnAnswer) {
         end();
         granted(reply);

@@ -1,7 +1,12 @@
 package io.regionfs.data;
 
+import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.Connection;
+import java.time.Duration;
 
 /**
  * A connection to a home, with a client to call it. When the connection is closed, all slots and
@@ -9,4 +14,29 @@ import io.regionfs.verbs.Connection;
  *
  * @param knowsLayouts as in {@link io.regionfs.meta.ClusterNode}
  */
-record HomeConnection(Connection connection, RpcClient client, boolean knowsLayouts) {}
+record HomeConnection(Connection connection, RpcClient client, boolean knowsLayouts) {
+  /**
+   * Calls the home. If the thread is interrupted while a change is under way, the connection is
+   * given up, as in a transfer: the change must not arrive after later ones.
+   */
+  Reply call(Request request, Duration deadline) throws RpcException, InterruptedException {
+    if (Thread.interrupted()) {
+      throw new InterruptedException("interrupted before the request was sent");
+    }
+    try {
+      return client.call(request, deadline);
+    } catch (InterruptedException e) {
+      if (!isHarmlessWhenLate(request.getHome())) {
+        connection.abandon();
+      }
+      throw e;
+    }
+  }
+
+  private static boolean isHarmlessWhenLate(HomeCall call) {
+    return switch (call.getCallCase()) {
+      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, EXPOSE, CACHE -> true;
+      default -> false;
+    };
+  }
+}

@@ -4,8 +4,15 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.Ping;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.AddressedClient;
+import io.regionfs.rpc.ClusterMember;
 import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.TransferException.Reason;
@@ -17,6 +24,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Keeps the connection to one home, and opens it when it is needed. One thread at a time connects,
  * and holds the lock meanwhile.
+ *
+ * <p>A new connection is used only after the process that has accepted it has said that it is the
+ * home, and has closed the connections of this node's earlier processes. All calls then carry the
+ * connection's ticket, so they reach the same process, and are fenced with the connection.
  */
 final class HomeConnector implements AutoCloseable {
   private final NodeId home;
@@ -86,20 +97,70 @@ final class HomeConnector implements AutoCloseable {
       if (calls != null) {
         calls.close();
       }
-      calls = transport.client(node.rpc());
+      calls = transport.clientOf(home, node.rpc(), false);
       client = calls;
       clientAddress = node.rpc();
     }
-    HomeConnection made =
-        new HomeConnection(
-            fabric.connect(node.data(), options.attempt()), calls, node.knowsLayouts());
-    current = made;
-    return made;
+    Connection connection = fabric.connect(node.data(), options.attempt());
+    boolean proven = false;
+    try {
+      HomeConnection made =
+          new HomeConnection(connection, introduce(node, connection, calls), node.knowsLayouts());
+      current = made;
+      proven = true;
+      return made;
+    } finally {
+      if (!proven) {
+        connection.close();
+      }
+    }
   }
 
-  /** Closes a connection that has failed. A newer connection stays open. */
+  /** Returns the client for the calls that belong to the connection. */
+  private RpcClient introduce(ClusterNode node, Connection connection, RpcClient calls)
+      throws TransferException, InterruptedException {
+    ClusterMember self = transport.member();
+    if (self == null) {
+      return calls;
+    }
+    if (connection.ticket() == 0) {
+      requireOnlyClaim(node);
+      return calls;
+    }
+    RpcClient ticketed =
+        new AddressedClient(calls, Request.newBuilder().setTicket(connection.ticket()).build());
+    Request.Builder introduction =
+        Request.newBuilder().setSender(self.process()).setIntroduction(Ping.getDefaultInstance());
+    try {
+      Reply reply = ticketed.call(introduction.build(), options.attempt());
+      if (reply.getErrno() != 0) {
+        throw new TransferException(Reason.DISCONNECTED, reply.getDetail());
+      }
+      return ticketed;
+    } catch (RpcException e) {
+      throw new TransferException(Reason.DISCONNECTED, String.valueOf(e.getMessage()), e);
+    }
+  }
+
+  /** An older release does not say who it is. So no other living node may have its address. */
+  private void requireOnlyClaim(ClusterNode node) throws TransferException {
+    for (ClusterNode other : metadata.recentNodes()) {
+      if (other.alive() && !other.id().equals(home) && other.data().equals(node.data())) {
+        throw new TransferException(
+            Reason.DISCONNECTED, other.name() + " has the address of " + node.name());
+      }
+    }
+    if (!node.alive()) {
+      throw new TransferException(Reason.DISCONNECTED, node.name() + " is not alive");
+    }
+  }
+
+  /**
+   * Closes a connection that has failed. A newer connection stays open. The home refuses what is
+   * still under way, transfers and calls, before it accepts the next connection.
+   */
   void drop(HomeConnection link) {
-    link.connection().close();
+    link.connection().abandon();
   }
 
   @Override

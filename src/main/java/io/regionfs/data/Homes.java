@@ -7,6 +7,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.verbs.Atomics;
+import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.TransferException;
 import java.io.IOException;
@@ -97,34 +98,75 @@ final class Homes implements AutoCloseable {
    */
   <T> T untilDone(NodeId home, @Nullable Duration giveUpAfter, Attempt<T> attempt) {
     Waiting waiting = null;
-    while (true) {
-      if (closed) {
-        throw new FsException(Errno.EIO, "this node has left the cluster");
-      }
-      HomeConnector peer = peer(home);
-      HomeConnection link = null;
-      Exception failure;
-      try {
-        link = peer.link();
-        AttemptGuard.check();
-        return attempt.with(link);
-      } catch (TransferException | RpcException e) {
-        failure = e;
-        if (link != null) {
-          peer.drop(link);
+    HomeConnection unanswered = null;
+    try {
+      while (true) {
+        if (closed) {
+          throw new FsException(Errno.EIO, "this node has left the cluster");
         }
-      } catch (FsException e) {
-        if (e.errno() != Errno.EAGAIN) {
-          throw e;
+        HomeConnector peer = peer(home);
+        HomeConnection link = null;
+        Exception failure;
+        try {
+          link = peer.link();
+          unanswered = null; // the home has fenced it
+          AttemptGuard.check();
+          return attempt.with(link);
+        } catch (TransferException | RpcException e) {
+          failure = e;
+          if (link != null) {
+            peer.drop(link);
+            unanswered = link;
+          }
+        } catch (FsException e) {
+          if (e.errno() != Errno.EAGAIN) {
+            throw e;
+          }
+          failure = e;
+        } catch (InterruptedException e) {
+          if (link != null && !link.connection().isOpen()) { // a transfer or a change was under way
+            unanswered = link;
+          }
+          throw new FsException(Errno.EINTR, "interrupted while node " + home + " is awaited", e);
         }
-        failure = e;
-      } catch (InterruptedException e) {
-        throw new FsException(Errno.EINTR, "interrupted while node " + home + " is awaited", e);
+        if (waiting == null) {
+          waiting = new Waiting(home, giveUpAfter);
+        }
+        waiting.pauseAfter(failure);
       }
-      if (waiting == null) {
-        waiting = new Waiting(home, giveUpAfter);
+    } catch (FsException e) {
+      if (unanswered != null) {
+        giveUp(home, unanswered, e);
       }
-      waiting.pauseAfter(failure);
+      throw e;
+    }
+  }
+
+  /**
+   * Keeps what an operation has sent from arriving after later ones. A killed program's locks pass
+   * to other hosts as soon as its request is answered, so under a lock this waits for the fence.
+   */
+  private void giveUp(NodeId home, HomeConnection link, FsException why) {
+    link.client().hangUp();
+    if (why.errno() != Errno.EINTR || !AttemptGuard.isSet()) {
+      return;
+    }
+    long end = System.nanoTime() + Connection.FENCED_AFTER.toNanos();
+    try {
+      while (!closed && System.nanoTime() - end < 0 && !connects(home)) {
+        Thread.sleep(LONGEST_PAUSE_MILLIS);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // the mount is being closed
+    }
+  }
+
+  private boolean connects(NodeId home) throws InterruptedException {
+    try {
+      return peer(home).link().connection().isOpen();
+    } catch (TransferException | FsException e) {
+      LOG.debug("Node {} has not fenced a connection yet: {}", home, e.getMessage());
+      return false;
     }
   }
 

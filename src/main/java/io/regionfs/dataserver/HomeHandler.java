@@ -13,6 +13,7 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.replication.Replicator;
+import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.store.LentMemory;
@@ -175,6 +176,10 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   }
 
   private void answerSlowly(Request request, RpcResponder responder) {
+    if (responder.isFenced()) {
+      responder.reply(Refusal.fenced());
+      return;
+    }
     switch (request.getHome().getCallCase()) {
       case APPEND,
           RESERVE_APPEND,

@@ -11,12 +11,15 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Sender;
+import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcException.Outcome;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,6 +63,14 @@ final class LeaderCalls implements AutoCloseable {
   /** Whether one of the attempts of a command may have been carried out. */
   private static final class Fate {
     private boolean maybeDone;
+
+    /** The clients that got the command, and have not answered. */
+    private List<RpcClient> unanswered = List.of();
+
+    void gotNoAnswerFrom(RpcClient replica) {
+      maybeDone = true;
+      unanswered = Stream.concat(unanswered.stream(), Stream.of(replica)).distinct().toList();
+    }
   }
 
   /** Sets the id of the cluster. Replicas of another cluster refuse to open a session. */
@@ -169,6 +180,10 @@ final class LeaderCalls implements AutoCloseable {
         progress.refused();
       }
       return reply;
+    } catch (InterruptedException | FsException e) {
+      // The command must not wait in a socket, and be carried out after newer ones.
+      fate.unanswered.forEach(RpcClient::hangUp);
+      throw e;
     } finally {
       sequences.end(sequence);
     }
@@ -316,18 +331,26 @@ final class LeaderCalls implements AutoCloseable {
   /** Null if the replica did not answer, or if another replica turned out to lead meanwhile. */
   private @Nullable Reply attempt(Target asked, Request request, Duration within, Fate fate)
       throws InterruptedException {
+    if (Thread.interrupted()) {
+      throw new InterruptedException("interrupted before the request was sent");
+    }
     long start = System.nanoTime();
+    RpcClient client = asked.replica().client();
     try {
-      Reply reply =
-          asked.replica().client().call(request, within, () -> search.isDeposed(asked, start));
+      Reply reply = client.call(request, within, () -> search.isDeposed(asked, start));
       if (isAnswer(reply)) {
         search.answered(asked);
       } else {
         fate.maybeDone = true; // it may have been the leader when it received the command
       }
       return reply;
+    } catch (InterruptedException e) {
+      fate.gotNoAnswerFrom(client);
+      throw e;
     } catch (RpcException e) {
-      fate.maybeDone |= e.outcome() == Outcome.UNKNOWN;
+      if (e.outcome() == Outcome.UNKNOWN) {
+        fate.gotNoAnswerFrom(client);
+      }
       LOG.debug("{} did not answer {}: {}", asked, request.getCallCase(), e.getMessage());
       return null;
     }

@@ -17,6 +17,7 @@ import io.regionfs.proto.Request;
 import io.regionfs.proto.Resumed;
 import io.regionfs.proto.Resumption;
 import io.regionfs.proto.Sender;
+import io.regionfs.rpc.ClusterMember;
 import io.regionfs.threads.DaemonThreads;
 import java.net.InetSocketAddress;
 import java.security.SecureRandom;
@@ -232,12 +233,19 @@ public final class Membership implements AutoCloseable {
     }
     JoinReply reply = LeaderCalls.checked(answer).getJoined();
     metadata.calls().cluster(reply.getClusterId());
-    metadata
-        .calls()
-        .sender(Sender.newBuilder().setNode(reply.getNode()).setIncarnation(incarnation).build());
+    metadata.calls().sender(sender(reply));
     metadata.speakFor(new NodeId(reply.getNode()));
     metadata.cache().extend(reply.getTerm(), sent, cacheLeaseNanos(reply));
     return reply;
+  }
+
+  private Sender sender(JoinReply reply) {
+    return Sender.newBuilder().setNode(reply.getNode()).setIncarnation(incarnation).build();
+  }
+
+  /** Who this process is. */
+  public ClusterMember member() {
+    return new ClusterMember(clusterId(), sender(joined));
   }
 
   /** The name for a node whose own name a living node has. */

@@ -7,7 +7,9 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Origin;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.Sender;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -27,8 +29,10 @@ import org.jspecify.annotations.Nullable;
  *   <tr><td>otherwise<td>EBUSY: the new process asks again
  * </table>
  *
- * <p>An address is vacant if nobody listens there, or the new process does. Safe for use by many
- * threads; never waits.
+ * <p>An address is vacant if nobody listens there, or the new process does. If an admission frees
+ * locks before the earlier lease has ended, all hosts first close the earlier process's
+ * connections: a write that it has sent must not follow those of the locks' next holders. Safe for
+ * use by many threads; never waits.
  */
 final class NodeAdmission {
   private static final Duration PROBE = Duration.ofSeconds(1);
@@ -69,7 +73,7 @@ final class NodeAdmission {
     AddNode replacing = joining.toBuilder().setReplaces(holder.identity.getIncarnation()).build();
     Origin origin = joining.getOrigin();
     if (!joining.hasOrigin() || origin.getLock() == holder.identity.getOrigin().getLock()) {
-      return propose.apply(replacing);
+      return replace(holder, replacing, propose);
     }
     if (hasRenewedWithin(holder, waited.minus(cacheLease.dividedBy(2)))) {
       return refusal(Errno.EPERM, running(holder.identity));
@@ -91,9 +95,41 @@ final class NodeAdmission {
                 return propose.apply(joining);
               }
               return vacant && isSilent(holder)
-                  ? propose.apply(replacing)
+                  ? replace(holder, replacing, propose)
                   : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity));
             });
+  }
+
+  private CompletableFuture<Reply> replace(
+      Holder holder, AddNode joining, Function<AddNode, CompletableFuture<Reply>> propose) {
+    if (nodes == null || !holder.living || joining.hasResumption() || !hasLocks(holder)) {
+      return propose.apply(joining);
+    }
+    Sender process =
+        Sender.newBuilder().setNode(holder.node).setIncarnation(joining.getIncarnation()).build();
+    CompletableFuture<Boolean> fenced = CompletableFuture.completedFuture(true);
+    for (int host : othersWithMemory(holder)) {
+      fenced = fenced.thenCombine(nodes.introduce(process, host, PROBE), Boolean::logicalAnd);
+    }
+    return fenced.thenCompose(
+        all ->
+            all
+                ? propose.apply(joining)
+                : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity)));
+  }
+
+  private boolean hasLocks(Holder holder) {
+    return replica.read(namespace -> namespace.locks().isAnyOf(holder.node));
+  }
+
+  private List<Integer> othersWithMemory(Holder holder) {
+    return replica.read(
+        namespace ->
+            namespace.nodes().all().stream()
+                .filter(member -> member.isLiving() && !member.identity().getReadOnly())
+                .map(Nodes.Member::id)
+                .filter(node -> node != holder.node)
+                .toList());
   }
 
   private @Nullable Holder holder(long key) {

@@ -2,6 +2,7 @@ package io.regionfs.metaserver;
 
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.MetadataProtocol;
+import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
@@ -10,6 +11,7 @@ import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.proto.Sender;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
@@ -45,17 +47,49 @@ final class NodeCalls implements AutoCloseable {
   @Nullable Reply call(int node, Request.Builder request, Duration deadline)
       throws InterruptedException {
     try {
-      AddNode identity = identity(node);
-      if (identity == null || closed) {
-        return null;
-      }
-      InetSocketAddress address = Messages.address(identity.getRpcAddress());
-      Request sent = request.setVersion(MetadataProtocol.VERSION).build();
-      Reply reply = client(address, identity.getReadOnly()).call(sent, deadline);
-      return reply.getErrno() == Errno.EAGAIN.code() ? null : reply;
+      Reply reply = send(node, request, deadline);
+      return reply == null || reply.getErrno() == Errno.EAGAIN.code() ? null : reply;
     } catch (RpcException | FsException e) {
       LOG.debug("Node {} does not answer: {}", node, e.getMessage());
       return null;
+    }
+  }
+
+  /** Null if there is no such node. Another process at its address answers EAGAIN. */
+  private @Nullable Reply send(int node, Request.Builder request, Duration deadline)
+      throws RpcException, InterruptedException {
+    AddNode identity = identity(node);
+    if (identity == null || closed) {
+      return null;
+    }
+    InetSocketAddress address = Messages.address(identity.getRpcAddress());
+    request.getAddresseeBuilder().setCluster(replica.read(Namespace::clusterId)).setNode(node);
+    Request sent = request.setVersion(MetadataProtocol.VERSION).build();
+    return client(address, identity.getReadOnly()).call(sent, deadline);
+  }
+
+  /**
+   * Has a host close the connections of a process's predecessors. Does not wait.
+   *
+   * @return false if the host may still have some
+   */
+  CompletableFuture<Boolean> introduce(Sender process, int host, Duration deadline) {
+    Request.Builder request =
+        Request.newBuilder().setSender(process).setIntroduction(Ping.getDefaultInstance());
+    return CompletableFuture.supplyAsync(
+        () -> isAnsweredOrGone(host, request, deadline),
+        task -> DaemonThreads.start(task, "metadata-fence"));
+  }
+
+  /** Any answer will do: an older release cannot do more, and another process has no old peers. */
+  private boolean isAnsweredOrGone(int host, Request.Builder request, Duration deadline) {
+    try {
+      return send(host, request, deadline) != null;
+    } catch (RpcException e) {
+      return e.nobodyListens();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
     }
   }
 

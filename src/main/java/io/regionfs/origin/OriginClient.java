@@ -338,10 +338,7 @@ public final class OriginClient implements Origins, AutoCloseable {
                 known.client.close();
               }
               return new Peer(
-                  host.rpc(),
-                  host.readOnly()
-                      ? transport.clientOfReadOnlyHost(host.rpc())
-                      : transport.client(host.rpc()));
+                  host.rpc(), transport.clientOf(host.id(), host.rpc(), host.readOnly()));
             })
         .client;
   }

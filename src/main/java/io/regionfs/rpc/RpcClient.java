@@ -36,6 +36,12 @@ public interface RpcClient extends AutoCloseable {
   Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
       throws RpcException, InterruptedException;
 
+  /**
+   * Breaks the connection, if there is one, so that a request that its caller has given up does not
+   * wait in a socket and arrive long after. Calls in flight fail; the next one connects again.
+   */
+  default void hangUp() {}
+
   /** Fails the calls in flight and closes the connection. May be called twice. */
   @Override
   void close();

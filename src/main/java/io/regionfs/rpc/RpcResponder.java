@@ -18,4 +18,12 @@ public interface RpcResponder {
   default boolean isToReadOnlyHost() {
     return false;
   }
+
+  /**
+   * Whether the connection has ended that the request's ticket names. A request that has waited for
+   * a thread must not begin then: newer ones may have been carried out meanwhile.
+   */
+  default boolean isFenced() {
+    return false;
+  }
 }

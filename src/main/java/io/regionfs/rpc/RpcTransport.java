@@ -1,8 +1,12 @@
 package io.regionfs.rpc;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.Addressee;
+import io.regionfs.proto.Request;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import org.jspecify.annotations.Nullable;
 
 /** A way for processes to call each other. */
 public interface RpcTransport extends AutoCloseable {
@@ -26,6 +30,23 @@ public interface RpcTransport extends AutoCloseable {
   @MustBeClosed
   default RpcClient clientOfReadOnlyHost(InetSocketAddress peer) {
     return client(peer);
+  }
+
+  /** Null until this process has joined a cluster. */
+  default @Nullable ClusterMember member() {
+    return null;
+  }
+
+  /** Makes a client for a node of this process's cluster, as {@link AddressedClient} describes. */
+  @MustBeClosed
+  @SuppressWarnings("MustBeClosedChecker") // closed with the result
+  default RpcClient clientOf(NodeId node, InetSocketAddress address, boolean readOnlyHost) {
+    ClusterMember self = member();
+    Addressee.Builder addressee =
+        Addressee.newBuilder().setCluster(self == null ? "" : self.cluster()).setNode(node.value());
+    return new AddressedClient(
+        readOnlyHost ? clientOfReadOnlyHost(address) : client(address),
+        Request.newBuilder().setAddressee(addressee).build());
   }
 
   /** Starts a server at this address. Port 0 takes a free port. */

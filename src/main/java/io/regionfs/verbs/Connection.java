@@ -4,6 +4,9 @@ import java.time.Duration;
 
 /** A reliable connection for one-sided operations on a peer's registered memory. Thread-safe. */
 public interface Connection extends AutoCloseable {
+  /** So long after a connection was closed, its peer has dropped it for lack of heartbeats. */
+  Duration FENCED_AFTER = Duration.ofSeconds(9);
+
   /** A batch for {@link #execute} on any connection of the same fabric. */
   Batch newBatch();
 
@@ -45,6 +48,18 @@ public interface Connection extends AutoCloseable {
   void executeUninterruptibly(Batch batch, Duration deadline) throws TransferException;
 
   boolean isOpen();
+
+  /**
+   * The random number by which the peer's {@link FabricListener} knows this connection. 0 if the
+   * peer's release gives none.
+   */
+  long ticket();
+
+  /**
+   * As {@link #close}, but the next {@link Fabric#connect} to the peer ends the connection there
+   * even if no transfer was in flight. So its {@link #ticket} is void by then.
+   */
+  void abandon();
 
   /** Ends the connection. Transfers in flight fail. May be called twice. */
   @Override

@@ -1,6 +1,7 @@
 package io.regionfs.verbs;
 
 import java.net.InetSocketAddress;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Accepts connections of peers. Over a connection, the peer accesses the memory that this fabric
@@ -15,6 +16,19 @@ public interface FabricListener extends AutoCloseable {
 
   /** Like {@link #connections}, without the connections that the listener's own fabric has made. */
   int connectionsFromOthers();
+
+  /** Whether the connection with this {@link Connection#ticket} was accepted here, and lasts. */
+  boolean honours(long ticket);
+
+  /** Notes which process of which node has made a connection. Returns false if it has ended. */
+  boolean assign(long ticket, int node, long process);
+
+  /**
+   * Ends the connections that were assigned to a node's other processes.
+   *
+   * @return completes when nothing that they have sent reaches this host's memory any more
+   */
+  CompletableFuture<Void> fenceAllBut(int node, long process);
 
   @Override
   void close();

@@ -88,7 +88,9 @@ class CutOffProgramTest implements Membership.Listener {
                   throw new UnsupportedOperationException("this host has no programs");
                 }));
     HomeHandler handler = lifetimes.add("handler", new HomeHandler(memory, memory));
-    RpcServer home = lifetimes.add("home", transport.serve(ANY_PORT, handler));
+    RpcDispatcher dispatcher = new RpcDispatcher(false, false);
+    dispatcher.connectHome(handler);
+    RpcServer home = lifetimes.add("home", transport.serve(ANY_PORT, dispatcher));
     RpcServer server = lifetimes.add("server", transport.serve(ANY_PORT, service));
     MetadataClient metadata =
         lifetimes.add(
@@ -98,9 +100,9 @@ class CutOffProgramTest implements Membership.Listener {
                 MetadataClientOptions.PATIENT));
     Membership.Identity host =
         new Membership.Identity("home", 1, home.address(), listener.address());
-    lifetimes
-        .add("membership", Membership.join(metadata, host))
-        .start(() -> new Membership.Load(BUDGET, 0, 0, "soft"), this);
+    Membership membership = lifetimes.add("membership", Membership.join(metadata, host));
+    dispatcher.joinedAs(membership.member(), listener);
+    membership.start(() -> new Membership.Load(BUDGET, 0, 0, "soft"), this);
   }
 
   @Override

@@ -100,6 +100,17 @@ final class HoldableFabric implements Fabric {
       connection.await(batch);
     }
 
+    @Override
+    public long ticket() {
+      return connection.ticket();
+    }
+
+    @Override
+    public void abandon() {
+      connection.abandon();
+      close();
+    }
+
     private boolean isHeld() {
       synchronized (HoldableFabric.this) {
         return held.contains(peer);

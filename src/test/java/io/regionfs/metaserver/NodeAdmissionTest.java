@@ -8,7 +8,9 @@ import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Command;
+import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.LockKind;
 import io.regionfs.proto.Membership;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Origin;
@@ -22,6 +24,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 /** Restarts and clones of a node. The addresses are those of a transport within this process. */
@@ -106,6 +110,40 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
     startOriginal();
     done(join(elsewhere(2).setOrigin(ORIGINAL.getOrigin()), 0));
     assertLiving(2);
+  }
+
+  @Test
+  @SuppressWarnings("MustBeClosedChecker") // closed with the transport
+  void locksOfAReplacedProcessEndAfterAllHostsHaveFencedIt() throws IOException {
+    startOriginal();
+    done(join(elsewhere(9).setKey(9).setName("home"), 0));
+    AtomicBoolean answers = new AtomicBoolean();
+    List<Request> told = new CopyOnWriteArrayList<>();
+    transport()
+        .serve(
+            Messages.address("127.0.0.1:9"),
+            (request, responder) -> {
+              if (answers.get()) {
+                told.add(request);
+                responder.reply(Reply.getDefaultInstance());
+              }
+            });
+    Operation.Builder create =
+        Operation.newBuilder()
+            .setCreate(Tree.creation(ROOT, "f", FileType.FILE_TYPE_FILE).setOpenBy(1));
+    long file = Tree.inode(done(send(from(1).setOperation(create))));
+    FileLock.Builder lock =
+        FileLock.newBuilder().setInode(file).setNode(1).setKind(LockKind.LOCK_KIND_EXCLUSIVE);
+    done(send(from(1).setOperation(Operation.newBuilder().setLock(lock))));
+
+    AddNode.Builder successor = elsewhere(2).setOrigin(ORIGINAL.getOrigin());
+    refused(Errno.EBUSY, join(successor, 0));
+    assertThat(replica.<Integer>read(names -> names.locks().total())).isEqualTo(1);
+    answers.set(true);
+    await(() -> answer(join(successor, 0)).getErrno() == 0);
+    assertThat(told)
+        .anyMatch(call -> call.hasIntroduction() && call.getSender().getIncarnation() == 2);
+    assertThat(replica.<Integer>read(names -> names.locks().total())).isZero();
   }
 
   @Test

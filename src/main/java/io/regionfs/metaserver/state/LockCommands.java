@@ -62,6 +62,19 @@ public final class LockCommands {
     return total;
   }
 
+  /** Whether an owner at this node holds a lock, or waits for one. */
+  public boolean isAnyOf(int node) {
+    Nodes.Member member = nodes.find(node);
+    return total > 0 && member != null && member.opens().anyMatch(id -> hasAny(id, node));
+  }
+
+  private boolean hasAny(long id, int node) {
+    Inode inode = inodes.find(id);
+    Opens opens = inode == null ? null : inode.opens;
+    InodeLocks locks = opens == null ? null : opens.locks();
+    return locks != null && !locks.ownersOf(node).isEmpty();
+  }
+
   Reply run(Operation operation) {
     return switch (operation.getOperationCase()) {
       case LOCK -> lock(operation.getLock());

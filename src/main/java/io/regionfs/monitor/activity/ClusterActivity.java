@@ -131,12 +131,7 @@ public final class ClusterActivity implements AutoCloseable {
     if (known != null) {
       known.client.close();
     }
-    Peer made =
-        new Peer(
-            node.rpc(),
-            node.readOnly()
-                ? transport.clientOfReadOnlyHost(node.rpc())
-                : transport.client(node.rpc()));
+    Peer made = new Peer(node.rpc(), transport.clientOf(node.id(), node.rpc(), node.readOnly()));
     peers.put(node.id(), made);
     return made.client;
   }

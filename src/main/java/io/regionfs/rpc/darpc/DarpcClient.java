@@ -130,6 +130,17 @@ final class DarpcClient implements RpcClient {
     }
   }
 
+  @Override
+  public void hangUp() {
+    CompletableFuture<ClientConnection> current;
+    synchronized (lock) {
+      current = connection;
+    }
+    if (current != null && current.isDone() && !current.isCompletedExceptionally()) {
+      current.join().lose("a call was given up");
+    }
+  }
+
   /** Closes the connection and ends its calls. The outcome of calls in flight is unknown. */
   void loseConnection(String reason) {
     CompletableFuture<ClientConnection> last;

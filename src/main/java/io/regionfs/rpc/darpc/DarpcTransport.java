@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.ibm.disni.verbs.RdmaCmId;
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.rpc.ClusterMember;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcServer;
@@ -44,6 +45,7 @@ public final class DarpcTransport implements RpcTransport {
   private final ThreadPoolExecutor workers;
   private final ScheduledExecutorService watcher;
   private final Object lock = new Object();
+  private volatile @Nullable ClusterMember member;
 
   @GuardedBy("lock")
   private @Nullable EndpointGroup<ClientConnection> clientGroup;
@@ -175,6 +177,15 @@ public final class DarpcTransport implements RpcTransport {
     ClientConnection connection = group.createEndpoint();
     connections.add(connection);
     return connection;
+  }
+
+  public void joinedAs(ClusterMember self) {
+    member = self;
+  }
+
+  @Override
+  public @Nullable ClusterMember member() {
+    return member;
   }
 
   /** The address that clients connect from; null: any. */

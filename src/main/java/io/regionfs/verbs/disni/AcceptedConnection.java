@@ -2,22 +2,34 @@ package io.regionfs.verbs.disni;
 
 import com.ibm.disni.verbs.RdmaCmId;
 import io.regionfs.posix.Memory;
+import java.security.SecureRandom;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A connection at the host that accepted it. Only the listener's thread uses it, except that any
- * thread may ask who made it and mark its queue pair as failed.
+ * thread may ask and say who made it, and mark its queue pair as failed.
  */
 final class AcceptedConnection {
+  private static final SecureRandom TICKETS = new SecureRandom();
+
   final RdmaCmId id;
+  final long ticket = TICKETS.nextLong() | 1;
+
+  /** Completes when the queue pair has been destroyed. */
+  final CompletableFuture<Void> gone = new CompletableFuture<>();
+
   private final @Nullable ConnectRequestData introduction;
   private final int queuePair;
   private final HeartbeatTable pulses;
   private final long pulse;
   private final long patienceNanos;
   private volatile boolean failed;
+  private volatile @Nullable Owner owner;
   private long lastCount;
   private long lastNanos = System.nanoTime();
+
+  private record Owner(int node, long process) {}
 
   /**
    * @param introduction null if the peer is no RegionFS fabric
@@ -51,6 +63,15 @@ final class AcceptedConnection {
 
   boolean hasFailed() {
     return failed;
+  }
+
+  void assign(int node, long process) {
+    owner = new Owner(node, process);
+  }
+
+  boolean isOfOtherProcess(int node, long process) {
+    Owner known = owner;
+    return known != null && known.node == node && known.process != process;
   }
 
   /** Whether the fabric that owns {@code fences} made this connection. */

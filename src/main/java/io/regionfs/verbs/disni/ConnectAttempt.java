@@ -73,11 +73,17 @@ final class ConnectAttempt implements AutoCloseable {
       answer = proof.check(answer);
     }
     fabric.fences().told(peer, introduction);
-    Heartbeat heartbeat =
-        Heartbeat.of(fabric.heartbeats(), AcceptData.decode(answer), fabric.pulse());
     DisniConnection connection =
         new DisniConnection(
-            fabric, peer, introduction, heartbeat, channel, made, pair, queue, depth);
+            fabric,
+            peer,
+            introduction,
+            AcceptData.decode(answer),
+            channel,
+            made,
+            pair,
+            queue,
+            depth);
     events = null;
     id = null;
     completions = null;

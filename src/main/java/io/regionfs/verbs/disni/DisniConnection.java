@@ -46,6 +46,7 @@ final class DisniConnection implements Connection {
   private final DisniFabric fabric;
   private final InetSocketAddress peer;
   private final ConnectRequestData introduction;
+  private final long ticket;
   private final Heartbeat heartbeat;
   private final RdmaEventChannel events;
   private final RdmaCmId id;
@@ -58,6 +59,7 @@ final class DisniConnection implements Connection {
   private final AtomicBoolean led = new AtomicBoolean();
   private final AtomicInteger users = new AtomicInteger();
   private final AtomicBoolean closing = new AtomicBoolean();
+  private final AtomicBoolean abandoned = new AtomicBoolean();
   private final AtomicBoolean released = new AtomicBoolean();
   private final CountDownLatch stopped = new CountDownLatch(1);
   private volatile String closedBecause = "closed";
@@ -89,7 +91,7 @@ final class DisniConnection implements Connection {
       DisniFabric fabric,
       InetSocketAddress peer,
       ConnectRequestData introduction,
-      Heartbeat heartbeat,
+      AcceptData acceptance,
       RdmaEventChannel events,
       RdmaCmId id,
       IbvQP queuePair,
@@ -99,7 +101,8 @@ final class DisniConnection implements Connection {
     this.fabric = fabric;
     this.peer = peer;
     this.introduction = introduction;
-    this.heartbeat = heartbeat;
+    this.ticket = acceptance.ticket();
+    this.heartbeat = Heartbeat.of(fabric.heartbeats(), acceptance, fabric.pulse());
     this.events = events;
     this.id = id;
     this.completions = completions;
@@ -492,6 +495,20 @@ final class DisniConnection implements Connection {
       LOG.debug("Events of the connection to {}", peer, e);
       return true;
     }
+  }
+
+  @Override
+  public long ticket() {
+    return ticket;
+  }
+
+  @Override
+  public void abandon() {
+    // First, because other threads connect again as soon as they see it closed.
+    if (abandoned.compareAndSet(false, true)) {
+      fabric.fences().endedInFlight(peer, introduction.number());
+    }
+    close();
   }
 
   @Override

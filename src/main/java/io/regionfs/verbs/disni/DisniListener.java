@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
@@ -35,6 +36,7 @@ import org.slf4j.LoggerFactory;
  * <ul>
  *   <li>Its peer disconnects.
  *   <li>A later connection request of the same fabric says that it has ended.
+ *   <li>Another process has taken the place of its peer ({@link #fenceAllBut}).
  *   <li>Its pulse has not changed for {@link HeartbeatTimes#patience}.
  *   <li>Its queue pair has failed.
  * </ul>
@@ -58,6 +60,7 @@ final class DisniListener implements FabricListener {
 
   private final ConnectionGate gate;
   private final Map<RdmaCmId, AcceptedConnection> accepted = new ConcurrentHashMap<>();
+  private final Map<Long, AcceptedConnection> byTicket = new ConcurrentHashMap<>();
   private final AtomicBoolean closed = new AtomicBoolean();
   private final Thread thread;
 
@@ -121,6 +124,30 @@ final class DisniListener implements FabricListener {
     return (int) accepted.values().stream().filter(one -> !one.isFrom(fabric.fences())).count();
   }
 
+  @Override
+  public boolean honours(long ticket) {
+    AcceptedConnection one = byTicket.get(ticket);
+    return one != null && !one.hasFailed();
+  }
+
+  @Override
+  public boolean assign(long ticket, int node, long process) {
+    AcceptedConnection one = byTicket.get(ticket);
+    if (one != null) {
+      one.assign(node, process);
+    }
+    return honours(ticket);
+  }
+
+  @Override
+  public CompletableFuture<Void> fenceAllBut(int node, long process) {
+    List<AcceptedConnection> others =
+        accepted.values().stream().filter(one -> one.isOfOtherProcess(node, process)).toList();
+    others.forEach(AcceptedConnection::fail);
+    return CompletableFuture.allOf(
+        others.stream().map(one -> one.gone).toArray(CompletableFuture<?>[]::new));
+  }
+
   /** Numbers of the accepted connections' queue pairs. */
   List<Integer> queuePairs() {
     return accepted.values().stream().map(AcceptedConnection::queuePair).toList();
@@ -156,7 +183,7 @@ final class DisniListener implements FabricListener {
             handle(type, connection, data);
           }
         }
-        dropIf(AcceptedConnection::hasFailed, "its queue pair has failed");
+        dropIf(AcceptedConnection::hasFailed, "its queue pair has failed, or its peer is replaced");
         // A peer that has lost its power or network sends no disconnect.
         dropIf(AcceptedConnection::isLifeless, "its peer shows no sign of life");
       }
@@ -225,10 +252,11 @@ final class DisniListener implements FabricListener {
     HeartbeatTable table = readOnly ? readOnlyPulses() : pulses;
     int number = fabric.createPassiveQueuePair(connection, completions, readOnly).getQp_num();
     long pulse = introduction == null ? 0 : table.take();
-    accepted.put(
-        connection,
-        new AcceptedConnection(connection, introduction, number, table, pulse, fabric.pulse()));
-    AcceptData answer = new AcceptData(table.remoteAddress(pulse), table.remoteKey());
+    AcceptedConnection made =
+        new AcceptedConnection(connection, introduction, number, table, pulse, fabric.pulse());
+    accepted.put(connection, made);
+    byTicket.put(made.ticket, made);
+    AcceptData answer = new AcceptData(table.remoteAddress(pulse), table.remoteKey(), made.ticket);
     PrivateData.accept(connection, CmEvents.parameters(), admission.accept(answer.encode()));
   }
 
@@ -254,6 +282,7 @@ final class DisniListener implements FabricListener {
     if (dropped == null) {
       return;
     }
+    byTicket.remove(dropped.ticket);
     try {
       connection.disconnect();
     } catch (IOException e) {
@@ -267,6 +296,7 @@ final class DisniListener implements FabricListener {
     dropped.giveBackPulse();
     destroy(connection);
     accepted.remove(connection);
+    dropped.gone.complete(null);
   }
 
   private static void destroy(RdmaCmId identifier) {

@@ -18,6 +18,9 @@ final class Receiver {
   /** Maximum number of reads in one call, after which the thread may do other work. */
   private static final int MAX_ROUNDS = 16;
 
+  /** A look for a reset costs a system call, so a busy connection makes one only this often. */
+  private static final long RESET_LOOK_NANOS = 1_000_000;
+
   private final SoftQueuePair pair;
   private final Requester requester;
   private final ReplyPoster replies;
@@ -25,6 +28,8 @@ final class Receiver {
   private final Responder responder;
   private final long buffer = Memory.allocate(BUFFER_BYTES);
   private final long pieces;
+  private boolean discardsAfterReset;
+  private long lookedAt;
   private int asked;
   private long reads;
   private int position;
@@ -55,6 +60,10 @@ final class Receiver {
   /** Reads the available bytes. Returns false once the connection has ended. */
   boolean progress(ByteStream stream) {
     for (int round = 0; round < MAX_ROUNDS || stream.holdsBytes(); round++) {
+      if (discardsAfterReset && findsReset(stream)) {
+        pair.lost(0);
+        return false;
+      }
       boolean direct = remaining > 0 && target != null && position == limit;
       long n = direct ? scatter(stream) : fill(stream);
       if (n <= 0) {
@@ -72,6 +81,21 @@ final class Receiver {
       }
     }
     return true;
+  }
+
+  /** From now on, bytes that still wait in the socket after a reset are not read. */
+  void discardAfterReset() {
+    discardsAfterReset = true;
+    lookedAt = System.nanoTime();
+  }
+
+  private boolean findsReset(ByteStream stream) {
+    long now = System.nanoTime();
+    if (now - lookedAt < RESET_LOOK_NANOS) {
+      return false;
+    }
+    lookedAt = now;
+    return TcpSocket.isReset(stream.socket());
   }
 
   /** The number of reads that have brought bytes. */

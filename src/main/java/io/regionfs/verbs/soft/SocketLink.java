@@ -23,6 +23,10 @@ import org.slf4j.LoggerFactory;
  * Doorbell}), the link's thread leaves them in the socket for that thread: an answer that comes
  * before anybody waits for it then wakes nobody.
  *
+ * <p>Requests do not outlive their connection, as with a device that has no socket buffers. The
+ * active end resets the connection when it closes it or crashes, so its kernel sends nothing later.
+ * The passive end discards what it has not read by then, as when its process was stopped.
+ *
  * <p>Lock order: {@code receiving}, then the queue pair's transmit lock, then this object's
  * monitor.
  */
@@ -48,6 +52,7 @@ final class SocketLink {
   private final Receiver receiver;
   private final long event = Memory.allocate(16);
   private final long armEvent = Memory.allocate(16);
+  private volatile boolean active;
   private volatile boolean ready;
   private volatile boolean driven;
   private volatile boolean ended;
@@ -74,11 +79,19 @@ final class SocketLink {
 
   /** Asks the peer for a connection, in the link's thread, and tells the queue pair the result. */
   void startActive(InetSocketAddress peer, Handshake request) {
+    active = true;
+    TcpSocket.resetWhenClosed(socket);
     start(() -> connect(peer, request));
+  }
+
+  /** Whether this end has asked for the connection. */
+  boolean isActive() {
+    return active;
   }
 
   /** Serves a connection that is established. */
   void startPassive() {
+    receiver.discardAfterReset();
     start(() -> true);
   }
 

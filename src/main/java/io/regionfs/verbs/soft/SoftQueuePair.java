@@ -406,10 +406,13 @@ final class SoftQueuePair extends IbvQP implements Doorbell {
   void disconnect() {
     transmit.lock();
     try {
-      if (isAlive() && stream != null) {
+      SocketLink current = link;
+      // A message would wait behind the requests that are given up. A reset discards them.
+      boolean resets = current != null && current.isActive() && requests.underWay() != null;
+      if (isAlive() && stream != null && !resets) {
         transmitter.responses.add(Wire.DISCONNECT, transmitter.nextStamp());
       }
-      fail(WcStatus.WR_FLUSH_ERR, true);
+      fail(WcStatus.WR_FLUSH_ERR, !resets);
     } finally {
       transmit.unlock();
     }

@@ -162,12 +162,22 @@ final class TcpSocket {
    * connection.
    */
   static void reset(int fd) {
+    resetWhenClosed(fd);
+    C.close(fd);
+  }
+
+  /** Has the kernel discard what is not sent yet when the socket is closed, also by a crash. */
+  static void resetWhenClosed(int fd) {
     long raw = Memory.allocate(8);
     Memory.putInt(raw, 1);
     Memory.putInt(raw + 4, 0);
     C.setsockopt(fd, SOL_SOCKET, SO_LINGER, raw, 8);
     Memory.free(raw);
-    C.close(fd);
+  }
+
+  /** Whether the connection has been reset. What had arrived before can still be read then. */
+  static boolean isReset(int fd) {
+    return await(fd, 0, 0);
   }
 
   /**

@@ -1,0 +1,75 @@
+package io.regionfs.client;
+
+import io.regionfs.model.Errno;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.proto.Sender;
+import io.regionfs.rpc.ClusterMember;
+import io.regionfs.rpc.Refusal;
+import io.regionfs.rpc.RpcHandler;
+import io.regionfs.rpc.RpcResponder;
+import io.regionfs.verbs.FabricListener;
+
+/**
+ * Admits the calls that are meant for this process. It ties calls to one-sided connections, so that
+ * closing a connection fences both (decision 13):
+ *
+ * <ul>
+ *   <li>A call that names an addressee must name this node.
+ *   <li>A call with a ticket must belong to a connection that the listener still has.
+ *   <li>An introduction is answered when the sender's earlier processes have no connection left.
+ * </ul>
+ *
+ * @param memory accepts the one-sided connections of this process
+ */
+record CallGate(ClusterMember self, FabricListener memory) {
+  void admit(Request request, RpcResponder responder, RpcHandler services) {
+    long ticket = request.getTicket();
+    if (request.hasAddressee() && !self.is(request.getAddressee())) {
+      int meant = request.getAddressee().getNode();
+      responder.reply(Refusal.misdirected("another host has the address of node " + meant));
+    } else if (ticket != 0 && !memory.honours(ticket)) {
+      responder.reply(Refusal.fenced());
+    } else if (request.hasIntroduction()) {
+      introduce(request, responder);
+    } else {
+      services.handle(request, ticket == 0 ? responder : new Ticketed(responder, memory, ticket));
+    }
+  }
+
+  private void introduce(Request request, RpcResponder responder) {
+    Sender sender = request.getSender();
+    long ticket = request.getTicket();
+    if (request.getReadOnly()) { // it writes nothing, and must not close what others have opened
+      responder.reply(
+          ticket != 0
+              ? Reply.getDefaultInstance()
+              : Refusal.of(Errno.EROFS, "a read-only host fences nobody"));
+    } else if (ticket != 0 && !memory.assign(ticket, sender.getNode(), sender.getIncarnation())) {
+      responder.reply(Refusal.fenced());
+    } else {
+      var unused =
+          memory
+              .fenceAllBut(sender.getNode(), sender.getIncarnation())
+              .thenRun(() -> responder.reply(Reply.getDefaultInstance()));
+    }
+  }
+
+  private record Ticketed(RpcResponder caller, FabricListener memory, long ticket)
+      implements RpcResponder {
+    @Override
+    public void reply(Reply reply) {
+      caller.reply(reply);
+    }
+
+    @Override
+    public boolean isToReadOnlyHost() {
+      return caller.isToReadOnlyHost();
+    }
+
+    @Override
+    public boolean isFenced() {
+      return !memory.honours(ticket);
+    }
+  }
+}
