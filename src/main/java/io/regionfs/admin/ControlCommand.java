@@ -32,6 +32,8 @@ public record ControlCommand<Q, R>(
       new ControlCommand<>("hosts", Empty.class, HostMessages.Hosts.class, USUAL);
   public static final ControlCommand<HostMessages.Forget, Empty> HOST_FORGET =
       new ControlCommand<>("host-forget", HostMessages.Forget.class, Empty.class, USUAL);
+  public static final ControlCommand<HostMessages.Freeze, Empty> FREEZE =
+      new ControlCommand<>("freeze", HostMessages.Freeze.class, Empty.class, USUAL);
   public static final ControlCommand<FileMessages.Describe, FileMessages.Description> REGION =
       new ControlCommand<>(
           "region", FileMessages.Describe.class, FileMessages.Description.class, USUAL);

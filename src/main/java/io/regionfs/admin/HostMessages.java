@@ -46,6 +46,9 @@ public final class HostMessages {
   /** Forgets a host that has ended. */
   public record Forget(String name) {}
 
+  /** Has the mount refuse changes while this process lives, or take them again. */
+  public record Freeze(long pid, boolean frozen) {}
+
   /**
    * Asks what all hosts do.
    *

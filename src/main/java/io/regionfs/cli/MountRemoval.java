@@ -5,11 +5,10 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountTable;
+import io.regionfs.posix.MountUsers;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,7 +21,6 @@ import java.util.function.BooleanSupplier;
 final class MountRemoval {
   private static final int EPERM = 1;
   private static final int EBUSY = 16;
-  private static final int MOST_NAMED = 3;
   private static final long POLL_MILLIS = 20;
   private static final Duration DEADLINE = Duration.ofSeconds(60);
 
@@ -76,50 +74,12 @@ final class MountRemoval {
   }
 
   private static CommandException busy(Path mountPoint) {
-    List<String> users = usersOf(mountPoint);
+    List<MountUsers.User> users = MountUsers.of(mountPoint);
     return new CommandException(
         mountPoint
             + " is in use"
-            + (users.isEmpty() ? "" : " by process " + String.join(", ", users))
+            + (users.isEmpty() ? "" : " by " + MountUsers.text(users))
             + ": end that, or unmount with --lazy");
-  }
-
-  /**
-   * Processes with their working directory or open files in the mount. Only those that this user
-   * may examine are found.
-   */
-  private static List<String> usersOf(Path mountPoint) {
-    List<String> users = new ArrayList<>();
-    try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-      for (Path process : processes) {
-        if (users.size() < MOST_NAMED && uses(process, mountPoint)) {
-          users.add(process.getFileName() + " (" + nameOf(process) + ")");
-        }
-      }
-    } catch (IOException e) {
-      return users; // the list is only for the message
-    }
-    return users;
-  }
-
-  private static String nameOf(Path process) throws IOException {
-    return Files.readString(process.resolve("comm")).strip();
-  }
-
-  private static boolean uses(Path process, Path mountPoint) {
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(process.resolve("fd"))) {
-      if (Files.readSymbolicLink(process.resolve("cwd")).startsWith(mountPoint)) {
-        return true;
-      }
-      for (Path file : files) {
-        if (Files.readSymbolicLink(file).startsWith(mountPoint)) {
-          return true;
-        }
-      }
-      return false;
-    } catch (IOException e) {
-      return false; // the process has ended, or belongs to another user
-    }
   }
 
   /**

@@ -163,6 +163,7 @@ record NodeAdministration(
         on(ControlCommand.ACTIVITY, activity::now),
         on(ControlCommand.RUNNING, unused -> parts.restarts().running()),
         on(ControlCommand.RESTART, request -> parts.restarts().handOver(request, parts)),
+        on(ControlCommand.FREEZE, this::freeze),
         on(ControlCommand.REGION, regions::report),
         on(ControlCommand.CHECK_COPIES, regions::checkCopies),
         on(ControlCommand.QUOTA_SET, quotas::set),
@@ -181,6 +182,15 @@ record NodeAdministration(
         on(ControlCommand.EVICT, cached::evict),
         on(ControlCommand.DRAIN, moves::drain),
         on(ControlCommand.REPLICAS, unused -> service()));
+  }
+
+  private ControlCommand.Empty freeze(HostMessages.Freeze request) {
+    if (request.frozen()) {
+      parts.mount().changes().freeze(request.pid(), COMMAND_PATIENCE);
+    } else {
+      parts.mount().changes().thaw();
+    }
+    return new ControlCommand.Empty();
   }
 
   private static <Q, R> ControlServer.Handler<Q, R> on(

@@ -9,10 +9,12 @@ import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.Header;
 import io.regionfs.fuse.protocol.RequestLayout.Interrupt;
+import io.regionfs.fuse.protocol.RequestLayout.Open;
 import io.regionfs.fuse.transport.Interrupts;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.RequestProgress;
+import io.regionfs.posix.LibC;
 import io.regionfs.restart.HandleRecords;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.RequestRecords;
@@ -46,6 +48,7 @@ final class Dispatcher implements AutoCloseable {
   private final MountRecords records;
   private final ResentRequests resent;
   private final @Nullable RootSquash rootSquash;
+  private final ChangeFence changes = new ChangeFence();
 
   /**
    * The caller closes the parameters.
@@ -89,6 +92,10 @@ final class Dispatcher implements AutoCloseable {
   /** Programs can use the mount from now on. */
   void mountedAt(Path mountPoint) {
     files.mountedAt(mountPoint);
+  }
+
+  ChangeFence changes() {
+    return changes;
   }
 
   /** Serves the request and sends its reply. Never throws. */
@@ -139,7 +146,10 @@ final class Dispatcher implements AutoCloseable {
         rootSquash.apply(opcode, in);
       }
       if (changesNamesOrAttributes(opcode)) {
-        fileSystem.onBehalfOf(in.caller(), () -> walking(opcode, in, out));
+        changes.pass(() -> fileSystem.onBehalfOf(in.caller(), () -> walking(opcode, in, out)));
+      } else if (opcode == Opcode.OPEN
+          && (in.int32(Open.FLAGS) & (LibC.O_ACCMODE | LibC.O_TRUNC)) != 0) {
+        changes.pass(() -> walking(opcode, in, out));
       } else {
         walking(opcode, in, out);
       }

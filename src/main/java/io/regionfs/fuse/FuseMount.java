@@ -405,6 +405,10 @@ public final class FuseMount implements AutoCloseable {
     return service.activity();
   }
 
+  public ChangeFence changes() {
+    return service.changes();
+  }
+
   /** Threads that serve it now. */
   public int threads() {
     return requestLoop.threads();

@@ -61,6 +61,10 @@ public final class RequestService implements RequestHandler {
     caches.begin();
   }
 
+  ChangeFence changes() {
+    return dispatcher.changes();
+  }
+
   /** Programs can use the mount from now on. */
   void mountedAt(Path mountPoint) {
     caches.mountedAt(mountPoint);

@@ -11,6 +11,7 @@ import java.util.OptionalInt;
  * half the time if they load neither {@link LibC} nor a logger.
  */
 public final class Processes {
+  private static final int STDIN = 0;
   private static final int STDOUT = 1;
   private static final int STDERR = 2;
 
@@ -49,6 +50,11 @@ public final class Processes {
   /** As getuid(2). */
   public static int ownUser() {
     return status("self", "Uid:").orElseGet(() -> LibC.INSTANCE.getuid());
+  }
+
+  /** Whether this process reads from a terminal. */
+  public static boolean isInputTerminal() {
+    return isTerminal(STDIN);
   }
 
   /** Whether this process prints its errors on a terminal. */

@@ -72,6 +72,66 @@ class UpIT {
   }
 
   @Test
+  void aUsersClusterEndsOnlyWhenNothingIsLeftToSave() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String guest =
+          "as_guest() { HOME=/run/home setpriv --reuid 1234 --regid 1234 --clear-groups \"$@\"; }\n";
+      hosts
+          .on(
+              "gpu01",
+              guest
+                  + """
+                  mkdir -p job/out/{read-only,shared}; echo old >job/out/script; touch job/out/read-only/f
+                  chown -R 1234:1234 job; chmod 555 job/out/read-only; chown 0 job/out/shared; chmod 777 job/out/shared
+                  as_guest regionfs up /mnt/r --hosts gpu01 --memory 32M --stage-in job --stage-out job/out --stage-out-from out
+                  echo edited >job/out/script
+                  as_guest sh -ec 'cd /mnt/r; touch scratch out/shared/new; chmod 770 out/shared; echo new >out/read-only/f'""")
+          .succeeded();
+
+      String ask = "echo n | script -qec 'regionfs down /mnt/s 2>&1 | cat' /dev/null";
+      assertThat(
+              hosts
+                  .on(
+                      "gpu01",
+                      "regionfs up /mnt/s --hosts gpu01 --memory 32M; touch /mnt/s/f\n" + ask)
+                  .out())
+          .contains("Delete them?", "nothing was removed");
+      hosts.on("gpu01", "test -e /mnt/s/f && regionfs down /mnt/s").succeeded();
+
+      Shell.Result refused =
+          hosts.on(
+              "gpu01",
+              guest
+                  + """
+                  as_guest sh -c 'exec 3>/mnt/r/out/log; echo $$ >job/pid; exec sleep 600' >/dev/null 2>&1 &
+                  until [ -s job/pid ]; do sleep 0.1; done
+                  as_guest regionfs down /mnt/r; code=$?; kill "$(cat job/pid)"; exit $code""");
+      assertThat(refused.exit()).isOne();
+      assertThat(refused.err())
+          .contains("is in use by process", "(sleep)", "still open for writing", "stays up");
+
+      Shell.Result saved =
+          hosts.on(
+              "gpu01",
+              guest
+                  + """
+                  as_guest sh -c 'cd /mnt/r/out; i=0; while mkdir late$i; do echo late$i; i=$((i + 1)); sleep 0.01; done' >made 2>refusal &
+                  until [ -s made ]; do sleep 0.1; done
+                  as_guest regionfs down /mnt/r && wait && cd job/out && ls -d $(cat ../../made)""");
+      assertThat(saved.succeeded().err()).contains("files outside of out are not staged out");
+      assertThat(hosts.shared.resolve("job/out/script")).hasContent("edited");
+      assertThat(hosts.shared.resolve("job/out/read-only/f")).hasContent("new");
+      assertThat(hosts.shared.resolve("job/out/shared/new")).exists();
+      assertThat(
+              hosts
+                  .on("gpu01", "stat -c %a job/out/read-only; find job -name scratch -o -name '*~'")
+                  .out())
+          .isEqualTo("555\n");
+      assertThat(hosts.traces()).isEmpty();
+    }
+  }
+
+  @Test
   void failedStartsNameTheHostsAndLeaveThemReadyForTheManualsCommands() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       hosts

@@ -107,6 +107,15 @@ final class Agents implements AutoCloseable {
     return Objects.requireNonNull(all(step, List.of(host), call, unused -> request).get(host));
   }
 
+  /** Names the programs that use the mounts of these hosts. */
+  void reportUsers(Collection<String> hosts) throws InterruptedException {
+    Map<String, String> users = new LinkedHashMap<>();
+    each("looking for programs", hosts, AgentCall.USERS, host -> NOTHING)
+        .replies()
+        .forEach((host, text) -> users.put(host, text.text()));
+    reporter.say(users);
+  }
+
   /** Names all hosts that have failed. The last line is the exception. */
   void check(Map<String, String> failures) {
     List<String> lines = Reporter.lines(failures);

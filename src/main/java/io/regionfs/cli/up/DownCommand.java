@@ -7,10 +7,7 @@ import io.regionfs.cli.up.agent.ClusterPlan;
 import io.regionfs.cli.up.agent.WorkDirectory;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
-import io.regionfs.model.UserInput;
 import io.regionfs.posix.Processes;
-import io.regionfs.threads.DaemonThreads;
-import java.io.Console;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -21,8 +18,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -59,9 +54,17 @@ public final class DownCommand implements Callable<Integer> {
       names = "--stage-out",
       paramLabel = "DIR",
       description =
-          "First copy all files into this directory, on all hosts in parallel. If that fails, the"
+          "First copy the files into this directory, on all hosts in parallel. If that fails, the"
               + " cluster stays up. Default: the --stage-out of 'up'.")
   private @Nullable Path stageOut;
+
+  @Option(
+      names = "--stage-out-from",
+      paramLabel = "SUBDIR",
+      description =
+          "Stage out only the contents of this directory of the filesystem; '.' is all of it."
+              + " Default: as given to 'up'.")
+  private @Nullable String stageOutFrom;
 
   @Option(
       names = "--discard",
@@ -79,6 +82,7 @@ public final class DownCommand implements Callable<Integer> {
       List<String> hosts,
       boolean removed,
       @Nullable String stageOut,
+      @Nullable String stageOutFrom,
       AgentCall.Contents lost) {}
 
   @Override
@@ -91,10 +95,12 @@ public final class DownCommand implements Callable<Integer> {
     try {
       named = hosts.named();
       asked.addAll(named.isEmpty() ? hosts.job().hosts() : named);
-      if (stageOut != null && discard) {
+      if ((stageOut != null || stageOutFrom != null) && discard) {
         throw new IllegalArgumentException("--stage-out and --discard exclude each other");
       }
       stageOut = stageOut == null ? null : Staging.directory("--stage-out", stageOut, mountPoint);
+      stageOutFrom =
+          stageOutFrom == null ? null : Staging.subdirectory(Path.of(stageOutFrom), mountPoint);
     } catch (IllegalArgumentException e) {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
     }
@@ -124,7 +130,7 @@ public final class DownCommand implements Callable<Integer> {
             } else {
               agents.check(survey.unreachable());
               agents.check(otherMounts(survey));
-              report = new Report(mountPoint, List.of(), false, null, NONE);
+              report = new Report(mountPoint, List.of(), false, null, null, NONE);
             }
             if (!dryRun) {
               forget(survey, plan);
@@ -165,17 +171,25 @@ public final class DownCommand implements Callable<Integer> {
     }
   }
 
-  private Report end(ClusterPlan plan, Survey survey, Agents agents) throws InterruptedException {
+  private Report end(ClusterPlan stored, Survey survey, Agents agents) throws InterruptedException {
+    ClusterPlan plan =
+        stored.withStageOut(
+            Optional.ofNullable(stageOut).map(Path::toString), Optional.ofNullable(stageOutFrom));
     List<String> members = survey.hostsOf(plan.id());
     List<String> running = survey.running(members);
-    String target = stageOut != null ? stageOut.toString() : discard ? null : plan.stageOut();
+    String target = discard ? null : plan.stageOut();
+    if (target == null && stageOutFrom != null) {
+      throw new CommandException("--stage-out-from needs --stage-out");
+    }
+    String from = target == null ? null : plan.stageOutFrom();
+    agents.reportUsers(members);
     AgentCall.Contents lost = target == null ? count(running, agents) : NONE;
     if (dryRun) {
       agents.reporter().say(survey.unreachableOf(plan.hosts()));
-      return new Report(plan.mountPoint(), members, false, target, lost);
+      return new Report(plan.mountPoint(), members, false, target, from, lost);
     }
     if (target != null) {
-      stageOut(plan, Path.of(target), running, agents);
+      stageOut(plan, Path.of(target), running, survey.mounted(members), agents);
     } else if (!lost.equals(NONE)) {
       confirm(text(lost) + " in " + plan.mountPoint() + " will be lost", agents.reporter());
     }
@@ -188,7 +202,7 @@ public final class DownCommand implements Callable<Integer> {
           "%s is down, except on %s: run 'regionfs down --discard' again when that is mended"
               .formatted(plan.mountPoint(), Reporter.some(failures.keySet())));
     }
-    return new Report(plan.mountPoint(), members, true, target, lost);
+    return new Report(plan.mountPoint(), members, true, target, from, lost);
   }
 
   private static AgentCall.Contents count(List<String> running, Agents agents)
@@ -203,13 +217,14 @@ public final class DownCommand implements Callable<Integer> {
         .orElse(UNKNOWN);
   }
 
-  private static void stageOut(ClusterPlan plan, Path target, List<String> running, Agents agents)
+  private static void stageOut(
+      ClusterPlan plan, Path target, List<String> running, List<String> mounted, Agents agents)
       throws InterruptedException {
     try {
       if (running.isEmpty()) {
         throw new CommandException("no host has its mount: 'regionfs up' restarts them");
       }
-      Staging.to(target, agents, running).copyOut(plan.mountPoint());
+      StageOut.run(Staging.to(target, agents, running), plan, mounted);
     } catch (CommandException e) {
       agents.reporter().say("" + e.getMessage());
       throw new CommandException(
@@ -219,19 +234,9 @@ public final class DownCommand implements Callable<Integer> {
     }
   }
 
-  @SuppressWarnings("SystemConsoleNull") // which is why the terminal is checked too
   private void confirm(String loss, Reporter reporter) throws InterruptedException {
     reporter.say(loss);
-    Console console = System.console();
-    if (discard || console == null || !Processes.isOutputTerminal()) {
-      return;
-    }
-    // Reading a terminal cannot be interrupted.
-    BlockingQueue<String> answer = new ArrayBlockingQueue<>(1);
-    DaemonThreads.start(
-        () -> answer.add(Objects.requireNonNullElse(console.readLine("Delete them? [y/N] "), "")),
-        "question");
-    if (!UserInput.strip(answer.take()).matches("(?i)y|yes")) {
+    if (!discard && Processes.isInputTerminal() && !Question.isAffirmed(loss, "Delete them?")) {
       throw new CommandException("nothing was removed: --stage-out DIR keeps the files");
     }
   }
@@ -272,7 +277,10 @@ public final class DownCommand implements Callable<Integer> {
       String fate =
           report.stageOut == null
               ? text(report.lost) + " would be lost"
-              : "its files would be copied to " + report.stageOut;
+              : "its files%s would be copied to %s"
+                  .formatted(
+                      report.stageOutFrom == null ? "" : " in " + report.stageOutFrom,
+                      report.stageOut);
       out.println(report.mountPoint + " is up on " + where + ": " + fate);
     }
     out.flush();

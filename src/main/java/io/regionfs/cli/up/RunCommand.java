@@ -124,7 +124,8 @@ public final class RunCommand implements Callable<Integer> {
       Agents.Results<AgentCall.Empty> kept =
           agents.each("detaching", cluster.hosts(), AgentCall.KEEP, host -> plan.kept());
       agents.reporter().say(kept.failures());
-      Staging.to(target, agents, List.copyOf(kept.replies().keySet())).copyOut(plan.mountPoint());
+      List<String> mounted = List.copyOf(kept.replies().keySet());
+      StageOut.run(Staging.to(target, agents, mounted), plan, mounted);
       saved = true;
       Agents.Results<AgentCall.Empty> removed =
           agents.each("unmounting", cluster.hosts(), AgentCall.REMOVE, host -> Agents.NOTHING);

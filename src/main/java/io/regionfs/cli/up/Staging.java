@@ -2,6 +2,8 @@ package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.up.agent.AgentCall;
+import io.regionfs.cli.up.agent.ClusterPlan;
+import io.regionfs.cli.up.agent.StagedInput;
 import io.regionfs.cli.up.agent.TreeCopy;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.Counts;
@@ -10,6 +12,7 @@ import io.regionfs.posix.MountTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -80,43 +83,91 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
     return new AgentCall.Text(path.toString());
   }
 
-  void copyIn(String mountPoint) throws InterruptedException {
-    copy(outside, Path.of(mountPoint), false);
-  }
-
-  /** Returns when all is on the disk. */
-  void copyOut(String mountPoint) throws InterruptedException {
-    copy(Path.of(mountPoint), outside, true);
-  }
-
-  private void copy(Path from, Path to, boolean lastCopy) throws InterruptedException {
-    AgentCall.Source source = new AgentCall.Source("" + from, lastCopy);
-    AgentCall.Tree tree = agents.one("listing files", hosts.get(0), AgentCall.LIST, source);
-    for (String cache : tree.caches()) {
-      agents.reporter().say(cache + " is a cache, and is left out: its origin has the files");
-    }
+  /**
+   * @param records whether a stage-out may follow, which has to know what was staged in
+   */
+  void copyIn(ClusterPlan plan, boolean records) throws InterruptedException {
+    String from = outside.toString();
+    String to = plan.mountPoint();
+    AgentCall.Tree tree = list(from, false);
     List<List<AgentCall.Item>> shares = TreeCopy.shares(tree.files(), hosts.size());
-    String amount =
-        "%s (%s)"
-            .formatted(
-                Counts.files(tree.files().size() + (long) tree.directories().size()),
-                Sizes.format(tree.files().stream().mapToLong(AgentCall.Item::bytes).sum()));
-    Map<String, String> warnings = new LinkedHashMap<>();
-    copyFiles(
+    Function<String, List<AgentCall.Item>> share = host -> shares.get(hosts.indexOf(host));
+    String amount = amount(tree.files(), tree.directories().size());
+    AgentCall.Input none = AgentCall.Input.NONE;
+    sayWarnings(
+        agents.all(
             "copying " + amount,
-            lastCopy,
-            host ->
-                new AgentCall.Copy(
-                    "" + from, "" + to, shares.get(hosts.indexOf(host)), lastCopy, false))
-        .forEach((host, warning) -> warnings.put(host, warning.text()));
-    if (!tree.directories().isEmpty()) { // last, for their times and for those that are read-only
-      List<AgentCall.Item> all = List.of(new AgentCall.Item(0, false, tree.directories()));
-      AgentCall.Copy request = new AgentCall.Copy("" + from, "" + to, all, lastCopy, true);
-      String warning =
-          agents.one("copying directories", hosts.get(0), AgentCall.COPY, request).text();
-      warnings.merge(hosts.get(0), warning, (first, second) -> first.isEmpty() ? second : first);
+            hosts,
+            AgentCall.COPY,
+            host -> new AgentCall.Copy(from, to, share.apply(host), false, false, none)));
+    // Last, for their times and for those that are read-only.
+    AgentCall.Copy directories =
+        new AgentCall.Copy(from, to, TreeCopy.together(tree.directories()), false, true, none);
+    sayWarnings(
+        agents.all(
+            "copying directories", hosts.subList(0, 1), AgentCall.COPY, host -> directories));
+    if (records) {
+      recordInput(plan, share, tree.directories());
     }
+    sayCopied(amount, from, to);
+  }
+
+  /** Each host reads the files that it has copied, which are in its own memory. */
+  private void recordInput(
+      ClusterPlan plan, Function<String, List<AgentCall.Item>> share, List<String> directories)
+      throws InterruptedException {
+    String step = "noting the versions of the files";
+    String mount = plan.mountPoint();
+    AgentCall.Share rest = new AgentCall.Share(mount, TreeCopy.items(directories));
+    Map<String, StagedInput.Version> versions =
+        new HashMap<>(agents.one(step, hosts.get(0), AgentCall.RECORD, rest).versions());
+    agents
+        .all(step, hosts, AgentCall.RECORD, host -> new AgentCall.Share(mount, share.apply(host)))
+        .values()
+        .forEach(part -> versions.putAll(part.versions()));
+    StagedInput input = new StagedInput(resolved(outside).toString(), versions);
+    agents.all(step, keepers(plan), AgentCall.STORE_INPUT, host -> input);
+  }
+
+  /** Without a record, all files count as changed. */
+  StagedInput storedInput(ClusterPlan plan) throws InterruptedException {
+    for (String host : keepers(plan)) {
+      StagedInput input =
+          agents
+              .each("looking for changes", List.of(host), AgentCall.INPUT, one -> Agents.NOTHING)
+              .replies()
+              .getOrDefault(host, StagedInput.NONE);
+      if (!input.directory().isEmpty()) {
+        return input;
+      }
+    }
+    return StagedInput.NONE;
+  }
+
+  /** The record of the input lives as long as the metadata does. */
+  private static List<String> keepers(ClusterPlan plan) {
+    return plan.replicas().stream().map(ClusterPlan.Replica::host).toList();
+  }
+
+  AgentCall.Tree list(String directory, boolean withoutCaches) throws InterruptedException {
+    AgentCall.Source source = new AgentCall.Source(directory, withoutCaches);
+    return agents.one("listing files", hosts.get(0), AgentCall.LIST, source);
+  }
+
+  static String amount(List<AgentCall.Item> files, long directories) {
+    return "%s (%s)"
+        .formatted(
+            Counts.files(files.size() + directories),
+            Sizes.format(files.stream().mapToLong(AgentCall.Item::bytes).sum()));
+  }
+
+  void sayWarnings(Map<String, AgentCall.Copied> replies) {
+    Map<String, String> warnings = new LinkedHashMap<>();
+    replies.forEach((host, reply) -> warnings.put(host, reply.warning()));
     agents.reporter().say(warnings);
+  }
+
+  void sayCopied(String amount, String from, String to) {
     agents
         .reporter()
         .say(
@@ -124,16 +175,19 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
                 .formatted(amount, from, to, Counts.of(hosts.size(), "host")));
   }
 
-  /** In a last copy, the failure of one host does not keep the others from saving their shares. */
-  private Map<String, AgentCall.Text> copyFiles(
-      String step, boolean lastCopy, Function<String, AgentCall.Copy> request)
-      throws InterruptedException {
-    if (!lastCopy) {
-      return agents.all(step, hosts, AgentCall.COPY, request);
+  /**
+   * The value of {@code --stage-out-from}, relative to the mount point; empty: the mount point.
+   *
+   * @throws IllegalArgumentException if it is not in the mount
+   */
+  static String subdirectory(Path given, String mountPoint) {
+    Path path = Path.of(mountPoint).resolve(given).normalize();
+    if (!path.startsWith(mountPoint)) {
+      throw new IllegalArgumentException(
+          "--stage-out-from %s is not in %s: give a subdirectory, such as results"
+              .formatted(given, mountPoint));
     }
-    Agents.Results<AgentCall.Text> results = agents.each(step, hosts, AgentCall.COPY, request);
-    agents.check(results.failures());
-    return results.replies();
+    return Path.of(mountPoint).relativize(path).toString();
   }
 
   /**

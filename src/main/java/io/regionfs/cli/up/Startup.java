@@ -23,6 +23,7 @@ import java.util.UUID;
 final class Startup {
   private final String mountPoint;
   private final UpOptions options;
+  private final boolean outlives;
   private final List<String> wanted;
   private final Launcher.Job job;
   private final Optional<ClusterPlan> noted;
@@ -53,17 +54,18 @@ final class Startup {
   }
 
   /**
-   * @param extend whether a cluster that runs may get more hosts
+   * @param outlives whether the cluster outlives the command. One that runs may then get more hosts
    * @throws IllegalArgumentException if the options are wrong
    */
-  Startup(HostOptions hosts, UpOptions options, boolean extend) throws IOException {
+  Startup(HostOptions hosts, UpOptions options, boolean outlives) throws IOException {
     this.mountPoint = hosts.mountPoint();
     this.options = options;
+    this.outlives = outlives;
     List<String> named = hosts.named();
     List<String> chosen = named.isEmpty() ? hosts.job().hosts() : named;
     boolean inJob = !chosen.isEmpty() && hosts.jobOfSteps().hosts().containsAll(chosen);
     this.job = inJob ? hosts.jobOfSteps() : Launcher.Job.NONE;
-    this.noted = extend && !inJob ? hosts.knownPlan() : Optional.empty();
+    this.noted = outlives && !inJob ? hosts.knownPlan() : Optional.empty();
     this.wanted = chosen.isEmpty() ? noted.map(ClusterPlan::hosts).orElse(chosen) : chosen;
     this.access = hosts.access(noted);
     if (wanted.isEmpty()) {
@@ -71,6 +73,9 @@ final class Startup {
           "no hosts: give --hosts or --hostfile, or run this in a Slurm job");
     }
     options.check(mountPoint, wanted.size());
+    if (!outlives && options.stageOutFrom().isPresent() && options.stageOut().isEmpty()) {
+      throw new IllegalArgumentException("--stage-out-from needs --stage-out");
+    }
   }
 
   Agents agents(Reporter reporter) throws IOException {
@@ -126,7 +131,7 @@ final class Startup {
     List<String> started = new ArrayList<>(hosts);
     started.removeAll(survey.running(members));
     if (stageIn.isPresent()) {
-      stageIn.get().copyIn(mountPoint);
+      stageIn.get().copyIn(plan, outlives || options.stageOut().isPresent());
     }
     return new Cluster(plan, hosts, started, lentBytes, network.choice().networks());
   }
@@ -225,6 +230,7 @@ final class Startup {
         access,
         new ClusterPlan.Network(network.choice().rdma(), options.encrypts()),
         null,
+        null,
         replicas,
         List.of());
   }
@@ -242,7 +248,8 @@ final class Startup {
                 options.settings(running)));
       }
     }
-    return plan.with(members, options.stageOut().map(Path::toString).orElse(plan.stageOut()));
+    return plan.with(members)
+        .withStageOut(options.stageOut().map(Path::toString), options.stageOutFrom());
   }
 
   /** Only new hosts write: the others may be full, which is a reason to add hosts. */

@@ -80,6 +80,13 @@ record Survey(Map<String, AgentCall.Found> found, Map<String, String> unreachabl
         .toList();
   }
 
+  /** Those of these hosts that have a mount, also if their replica has ended. */
+  List<String> mounted(Collection<String> hosts) {
+    return hosts.stream()
+        .filter(host -> Stream.ofNullable(found.get(host)).anyMatch(AgentCall.Found::mounted))
+        .toList();
+  }
+
   /** Whether too many replicas have lost their state for a majority to return. */
   boolean hasLostService(ClusterPlan plan) {
     List<String> members = hostsOf(plan.id());

@@ -39,8 +39,14 @@ final class UpOptions {
       names = "--stage-out",
       paramLabel = "DIR",
       description =
-          "At the end, copy all files into this directory. If that fails, the cluster stays up.")
+          "At the end, copy the files into this directory. If that fails, the cluster stays up.")
   private @Nullable Path stageOut;
+
+  @Option(
+      names = "--stage-out-from",
+      paramLabel = "SUBDIR",
+      description = "Stage out only the contents of this directory of the filesystem.")
+  private @Nullable String stageOutFrom;
 
   @Option(
       names = "--network",
@@ -94,6 +100,8 @@ final class UpOptions {
     }
     stageIn = stageIn == null ? null : Staging.directory("--stage-in", stageIn, mountPoint);
     stageOut = stageOut == null ? null : Staging.directory("--stage-out", stageOut, mountPoint);
+    stageOutFrom =
+        stageOutFrom == null ? null : Staging.subdirectory(Path.of(stageOutFrom), mountPoint);
   }
 
   Optional<Path> stageIn() {
@@ -102,6 +110,10 @@ final class UpOptions {
 
   Optional<Path> stageOut() {
     return Optional.ofNullable(stageOut);
+  }
+
+  Optional<String> stageOutFrom() {
+    return Optional.ofNullable(stageOutFrom);
   }
 
   Optional<String> network() {

@@ -61,7 +61,6 @@ public final class Agent {
   public Agent(Path workDirectory, Commands commands) {
     work = new WorkDirectory(workDirectory);
     PortProbe ports = new PortProbe();
-    TreeCopy copier = new TreeCopy(progress);
     answer(
         AgentCall.OPEN,
         self -> {
@@ -87,11 +86,31 @@ public final class Agent {
     perform(AgentCall.KEEP, plan -> share().keep(plan));
     answer(AgentCall.COUNT, none -> mount().count());
     perform(AgentCall.REMOVE, none -> share().removeAndAwaitGuards());
+    answerStagingCalls();
+  }
+
+  private void answerStagingCalls() {
+    TreeCopy copier = new TreeCopy(progress);
+    JobChanges changes = new JobChanges(progress);
     answer(
         AgentCall.FINGERPRINT,
         path -> new AgentCall.Text(TreeCopy.fingerprint(Path.of(path.text()))));
     answer(AgentCall.LIST, source -> whileMounted(copier::list, source));
-    answer(AgentCall.COPY, request -> new AgentCall.Text(whileMounted(copier::copy, request)));
+    answer(AgentCall.COPY, request -> whileMounted(copier::copy, request));
+    answer(AgentCall.RECORD, files -> whileMounted(changes::record, files));
+    perform(AgentCall.STORE_INPUT, work::store);
+    answer(AgentCall.INPUT, none -> work.input());
+    answer(AgentCall.USERS, none -> new AgentCall.Text(mount().users()));
+    answer(AgentCall.WRITERS, none -> new AgentCall.Text(mount().writers()));
+    perform(AgentCall.FREEZE, none -> share().freeze());
+    answer(AgentCall.SELECT, request -> whileMounted(changes::select, request));
+    answer(
+        AgentCall.PREPARE,
+        request ->
+            new TargetTree(request.target())
+                .prepare(request.directories(), progress::incrementAndGet));
+    perform(
+        AgentCall.RESTORE, request -> new TargetTree(request.target()).restore(request.modes()));
   }
 
   private <Q, R> void answer(AgentCall<Q, R> call, Handler<Q, R> handler) {

@@ -3,6 +3,7 @@ package io.regionfs.cli.up.agent;
 import io.regionfs.admin.Json;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -80,9 +81,41 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Source, Tree> LIST =
       new AgentCall<>("list", Source.class, Tree.class, LONG);
 
-  /** The reply is a warning, or empty. */
-  public static final AgentCall<Copy, Text> COPY =
-      new AgentCall<>("copy", Copy.class, Text.class, LONG);
+  public static final AgentCall<Copy, Copied> COPY =
+      new AgentCall<>("copy", Copy.class, Copied.class, LONG);
+
+  /** Reads the versions of files that were just staged in. */
+  public static final AgentCall<Share, StagedInput> RECORD =
+      new AgentCall<>("record", Share.class, StagedInput.class, LONG);
+
+  public static final AgentCall<StagedInput, Empty> STORE_INPUT =
+      new AgentCall<>("store-input", StagedInput.class, Empty.class, LONG);
+
+  public static final AgentCall<Empty, StagedInput> INPUT =
+      new AgentCall<>("input", Empty.class, StagedInput.class, LONG);
+
+  /** Names the programs that use the mount. The reply is a line for the user, or empty. */
+  public static final AgentCall<Empty, Text> USERS =
+      new AgentCall<>("users", Empty.class, Text.class, SHORT);
+
+  /** The same for those that can write to a file. They get a moment to end. */
+  public static final AgentCall<Empty, Text> WRITERS =
+      new AgentCall<>("writers", Empty.class, Text.class, SHORT);
+
+  /** Has the mount refuse changes until the connection ends. */
+  public static final AgentCall<Empty, Empty> FREEZE =
+      new AgentCall<>("freeze", Empty.class, Empty.class, SHORT);
+
+  /** See {@link JobChanges}. */
+  public static final AgentCall<Copy, Selected> SELECT =
+      new AgentCall<>("select", Copy.class, Selected.class, LONG);
+
+  /** See {@link TargetTree#prepare}. */
+  public static final AgentCall<Prepare, Prepared> PREPARE =
+      new AgentCall<>("prepare", Prepare.class, Prepared.class, LONG);
+
+  public static final AgentCall<Restore, Empty> RESTORE =
+      new AgentCall<>("restore", Restore.class, Empty.class, LONG);
 
   /** A line to the agent. */
   public record Request(long id, String call, Object body) {}
@@ -177,8 +210,10 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    *
    * @param dense whether it may have data although it has no blocks. {@code tar --sparse} would
    *     take it for one hole
+   * @param stamp differs in a later listing if the file was written or replaced
    */
-  public record Item(long bytes, boolean dense, List<String> names) implements Json.Tuple {}
+  public record Item(long bytes, boolean dense, List<String> names, String stamp)
+      implements Json.Tuple {}
 
   /**
    * Asks for a tree.
@@ -202,5 +237,55 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * @param directories whether the items are directories
    */
   public record Copy(
-      String from, String to, List<Item> items, boolean lastCopy, boolean directories) {}
+      String from,
+      String to,
+      List<Item> items,
+      boolean lastCopy,
+      boolean directories,
+      Input input) {}
+
+  /**
+   * What was staged in of the items of a {@link Copy}.
+   *
+   * @param isTarget whether it came from the directory to which they are copied
+   */
+  public record Input(Map<String, StagedInput.Version> versions, boolean isTarget) {
+    public static final Input NONE = new Input(Map.of(), false);
+  }
+
+  /**
+   * A copy that has succeeded.
+   *
+   * @param warning of tar, or empty
+   * @param remarks for the user, each about one file
+   */
+  public record Copied(String warning, List<String> remarks) {}
+
+  /** Some of the files below a directory. */
+  public record Share(String directory, List<Item> items) {}
+
+  /**
+   * What has to be copied.
+   *
+   * @param newer names that are left out because the target has newer files
+   */
+  public record Selected(List<Item> items, List<String> newer) {}
+
+  /** Asks for directories below a target. */
+  public record Prepare(String target, List<String> directories) {}
+
+  /**
+   * Directories that are ready for their files.
+   *
+   * @param made those that are new
+   * @param unlocked those that were read-only, with their modes
+   */
+  public record Prepared(
+      List<String> made, List<Mode> unlocked, List<String> remarks, List<String> failures) {}
+
+  /** The mode of a directory. */
+  public record Mode(String name, int mode) implements Json.Tuple {}
+
+  /** Asks to make directories below a target read-only again. */
+  public record Restore(String target, List<Mode> modes) {}
 }

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param job the Slurm job with which it ends; empty: none
  * @param provisional whether it ends with the command that has made it
  * @param stageOut where {@code down} copies the files
+ * @param stageOutFrom the subdirectory that it copies, relative to the mount point; null: all
  * @param replicas of the metadata service; the first has the number 1
  */
 public record ClusterPlan(
@@ -21,6 +22,7 @@ public record ClusterPlan(
     Access access,
     Network network,
     @Nullable String stageOut,
+    @Nullable String stageOutFrom,
     List<Replica> replicas,
     List<Member> members) {
 
@@ -55,12 +57,32 @@ public record ClusterPlan(
   /** The same cluster when it outlives the command. */
   public ClusterPlan kept() {
     return new ClusterPlan(
-        id, mountPoint, job, false, access, network, stageOut, replicas, members);
+        id, mountPoint, job, false, access, network, stageOut, stageOutFrom, replicas, members);
   }
 
-  public ClusterPlan with(List<Member> all, @Nullable String newStageOut) {
+  public ClusterPlan with(List<Member> all) {
     return new ClusterPlan(
-        id, mountPoint, job, provisional, access, network, newStageOut, replicas, all);
+        id, mountPoint, job, provisional, access, network, stageOut, stageOutFrom, replicas, all);
+  }
+
+  /**
+   * What is not given stays as it is.
+   *
+   * @param from an empty text: all files
+   */
+  public ClusterPlan withStageOut(Optional<String> target, Optional<String> from) {
+    String subdirectory = from.orElse(stageOutFrom);
+    return new ClusterPlan(
+        id,
+        mountPoint,
+        job,
+        provisional,
+        access,
+        network,
+        target.orElse(stageOut),
+        "".equals(subdirectory) ? null : subdirectory,
+        replicas,
+        members);
   }
 
   /** IP:PORT as the options of {@code mount} and {@code meta} take it. */

@@ -52,6 +52,9 @@ final class HostShare {
   @GuardedBy("this")
   private boolean ends;
 
+  @GuardedBy("this")
+  private boolean frozen;
+
   /** Whether processes are being started. */
   private volatile boolean starts;
 
@@ -168,6 +171,13 @@ final class HostShare {
     hosts.forEach(processes::forget);
   }
 
+  /** Has the mount refuse changes until {@link #end}. */
+  synchronized void freeze() {
+    checkNotEnding();
+    frozen = true;
+    processes.freeze(true);
+  }
+
   synchronized void keep(ClusterPlan plan) throws IOException {
     checkNotEnding();
     work.store(plan);
@@ -222,6 +232,10 @@ final class HostShare {
       }
       if ((lock.isOpen() || jobEnds) && !work.hasPlan()) {
         work.delete();
+      }
+      if (frozen && processes.nodeRuns()) {
+        frozen = false;
+        processes.freeze(false);
       }
     } finally {
       lock.close();

@@ -2,6 +2,7 @@ package io.regionfs.cli.up.agent;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.posix.MountTable;
+import io.regionfs.posix.MountUsers;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
@@ -13,12 +14,15 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Uses the mount as a program would, to see that it works and what is in it. */
 record MountProbe(Path mountPoint) {
   private static final long COUNT_MILLIS = 5000;
+  private static final int WRITER_LOOKS = 10;
+  private static final long LOOK_MILLIS = 200;
 
   /** Without a mount, the empty directory beneath would pass for the cluster's files. */
   void checkMounted() {
@@ -47,6 +51,28 @@ record MountProbe(Path mountPoint) {
   void remove(List<String> names) throws IOException {
     for (String name : names) {
       Files.deleteIfExists(mountPoint.resolve(name));
+    }
+  }
+
+  /** A line for the user; empty: no program uses the mount. */
+  String users() {
+    List<MountUsers.User> users = MountUsers.of(mountPoint);
+    return users.isEmpty() ? "" : mountPoint + " is in use by " + MountUsers.text(users);
+  }
+
+  /** A line for the user; empty: no program can write to a file, or none could for long. */
+  String writers() throws InterruptedException {
+    for (int look = 1; ; look++) {
+      List<MountUsers.User> writers =
+          MountUsers.of(mountPoint).stream().filter(MountUsers.User::writes).toList();
+      if (writers.isEmpty()) {
+        return "";
+      }
+      if (look == WRITER_LOOKS) {
+        return "files in %s are still open for writing: end %s"
+            .formatted(mountPoint, MountUsers.text(writers));
+      }
+      TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
     }
   }
 

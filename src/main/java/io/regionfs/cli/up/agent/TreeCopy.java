@@ -6,12 +6,10 @@ import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
-import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,11 +19,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.UUID;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -45,25 +40,16 @@ public final class TreeCopy {
   private static final long BATCH_BYTES = 1 << 30;
 
   private static final int ATTEMPTS = 4;
-  private static final int MOST_COMPLAINT_BYTES = 4096;
-
-  /** Attributes of RegionFS describe a file's place in one cluster. */
-  private static final List<String> TAR_OPTIONS =
-      List.of(
-          "-f-",
-          "-b128",
-          "--numeric-owner",
-          "--acls",
-          "--xattrs",
-          "--xattrs-exclude=user.regionfs.*");
 
   private final AtomicLong progress;
+  private final TarPipe tar;
 
   /**
    * @param progress grows by the bytes that pass
    */
   TreeCopy(AtomicLong progress) {
     this.progress = progress;
+    this.tar = new TarPipe(progress);
   }
 
   /** The same text on all hosts that share the directory. */
@@ -92,17 +78,52 @@ public final class TreeCopy {
     return shares;
   }
 
+  /** Directories, each as an item. */
+  public static List<AgentCall.Item> items(List<String> directories) {
+    return directories.stream().flatMap(name -> together(List.of(name)).stream()).toList();
+  }
+
+  /** Directories as one item, so that one tar sets their modes in the right order. */
+  public static List<AgentCall.Item> together(List<String> directories) {
+    return directories.isEmpty()
+        ? List.of()
+        : List.of(new AgentCall.Item(0, false, directories, ""));
+  }
+
+  /** The work of one thread. */
+  interface ShareWork<R> {
+    R run(List<AgentCall.Item> items) throws IOException, InterruptedException;
+  }
+
+  /** Shares the items among a few threads. The results are in the items' order. */
+  static <R> List<R> inStreams(List<AgentCall.Item> items, ShareWork<R> work)
+      throws InterruptedException {
+    List<Future<R>> streams =
+        shares(items, STREAMS).stream()
+            .filter(share -> !share.isEmpty())
+            .map(share -> TarPipe.inThread(() -> work.run(share)))
+            .toList();
+    List<R> results = new ArrayList<>();
+    for (Future<R> stream : streams) {
+      results.add(TarPipe.result(stream));
+    }
+    return results;
+  }
+
   private static double work(List<AgentCall.Item> items) {
     return items.stream().mapToDouble(item -> item.bytes() + (double) FILE_BYTES).sum();
   }
 
   AgentCall.Tree list(AgentCall.Source source) throws IOException, InterruptedException {
     Path directory = Path.of(source.directory());
+    if (!Files.isDirectory(directory)) {
+      throw new CommandException("there is no directory " + directory);
+    }
     Process find =
-        start(
+        TarPipe.start(
             directory,
-            List.of("find", ".", "-mindepth", "1", "-printf", "%y %s %n %D:%i %b %p\\0"));
-    Future<String> complaints = complaints(find);
+            List.of("find", ".", "-mindepth", "1", "-printf", "%y %s %n %D:%i %b %T@:%m %p\\0"));
+    Future<String> complaints = TarPipe.complaints(find);
     Map<String, AgentCall.Item> files = new LinkedHashMap<>();
     List<String> directories = new ArrayList<>();
     List<String> caches = new ArrayList<>();
@@ -111,8 +132,8 @@ public final class TreeCopy {
     try (InputStream in = new BufferedInputStream(find.getInputStream())) {
       for (String line = record(in); !line.isEmpty(); line = record(in)) {
         progress.addAndGet(line.length());
-        String[] fields = line.split(" ", 6);
-        String name = fields[5];
+        String[] fields = line.split(" ", 7);
+        String name = fields[6];
         if (name.startsWith(skipped)) {
           continue;
         }
@@ -124,10 +145,11 @@ public final class TreeCopy {
         } else if (!fields[0].equals("s")) { // a socket means nothing without its process
           long bytes = fields[0].equals("f") ? Long.parseLong(fields[1]) : 0;
           boolean dense = bytes > 0 && fields[4].equals("0") && !isOneHole(top, name);
+          String stamp = fields[3] + ":" + fields[5];
           files
               .computeIfAbsent(
                   fields[2].equals("1") ? name : fields[3],
-                  key -> new AgentCall.Item(bytes, dense, new ArrayList<>(1)))
+                  key -> new AgentCall.Item(bytes, dense, new ArrayList<>(1), stamp))
               .names()
               .add(name);
         }
@@ -136,7 +158,7 @@ public final class TreeCopy {
       LibC.INSTANCE.close(top);
     }
     if (find.waitFor() != 0) {
-      throw new CommandException("cannot list " + directory + ": " + result(complaints));
+      throw new CommandException("cannot list " + directory + ": " + TarPipe.result(complaints));
     }
     return new AgentCall.Tree(List.copyOf(files.values()), directories, caches);
   }
@@ -171,41 +193,39 @@ public final class TreeCopy {
   }
 
   /**
-   * Returns what tar has warned of, or an empty text. A last copy goes on after a failure, because
-   * the cluster may end before anybody can try again.
+   * A last copy goes on after a failure, because the cluster may end before anybody can try again.
+   * Its directories must have been {@linkplain TargetTree#prepare prepared}.
    */
-  String copy(AgentCall.Copy request) throws IOException, InterruptedException {
+  AgentCall.Copied copy(AgentCall.Copy request) throws IOException, InterruptedException {
     Queue<CommandException> failures = new ConcurrentLinkedQueue<>();
-    List<Future<String>> streams =
-        shares(request.items(), STREAMS).stream()
-            .filter(share -> !share.isEmpty())
-            .map(share -> inThread(() -> copyInBatches(request, share, failures)))
-            .toList();
-    String warning = "";
-    for (Future<String> stream : streams) {
-      String said = result(stream);
-      warning = warning.isEmpty() ? said : warning;
-    }
-    if (request.lastCopy() && !streams.isEmpty()) {
-      Process sync = start(Path.of(request.to()), List.of("sync", "-f", "."));
-      Future<String> complaints = complaints(sync);
+    Queue<String> remarks = new ConcurrentLinkedQueue<>();
+    List<String> warnings =
+        inStreams(request.items(), share -> copyInBatches(request, share, remarks, failures));
+    if (request.lastCopy() && !warnings.isEmpty()) {
+      Process sync = TarPipe.start(Path.of(request.to()), List.of("sync", "-f", "."));
+      Future<String> complaints = TarPipe.complaints(sync);
       if (sync.waitFor() != 0) {
-        throw new CommandException("cannot write " + request.to() + ": " + result(complaints));
+        throw new CommandException(
+            "cannot write " + request.to() + ": " + TarPipe.result(complaints));
       }
     }
     if (!failures.isEmpty()) {
       throw failures.remove();
     }
-    return warning;
+    String warning = warnings.stream().filter(text -> !text.isEmpty()).findFirst().orElse("");
+    return new AgentCall.Copied(warning, List.copyOf(remarks));
   }
 
   private String copyInBatches(
-      AgentCall.Copy request, List<AgentCall.Item> items, Queue<CommandException> failures)
+      AgentCall.Copy request,
+      List<AgentCall.Item> items,
+      Queue<String> remarks,
+      Queue<CommandException> failures)
       throws IOException, InterruptedException {
     String warning = "";
     for (List<AgentCall.Item> batch : batches(items)) {
       try {
-        String said = copyAgainIfStale(request, batch);
+        String said = copyWithRetries(request, batch, remarks);
         warning = warning.isEmpty() ? said : warning;
       } catch (CommandException e) {
         if (!request.lastCopy()) {
@@ -228,33 +248,43 @@ public final class TreeCopy {
         .toList();
   }
 
-  /** Network filesystems may answer ESTALE while other hosts change the same directory. */
-  private String copyAgainIfStale(AgentCall.Copy request, List<AgentCall.Item> items)
+  /**
+   * Network filesystems may answer ESTALE while other hosts change the same directory. A target
+   * without hard links gets a copy for each name.
+   */
+  private String copyWithRetries(
+      AgentCall.Copy request, List<AgentCall.Item> items, Queue<String> remarks)
       throws IOException, InterruptedException {
+    List<String> names = items.stream().flatMap(item -> item.names().stream()).toList();
+    List<String> options = new ArrayList<>(items.get(0).dense() ? List.of() : List.of("--sparse"));
     for (int attempt = 1; ; attempt++) {
       try {
-        return copy(request, items);
+        return copy(request, names, options, remarks);
       } catch (CommandException e) {
-        if (attempt == ATTEMPTS || !String.valueOf(e.getMessage()).endsWith("Stale file handle")) {
+        String reason = String.valueOf(e.getMessage());
+        boolean lacksLinks = reason.contains(": Cannot hard link to ");
+        if (attempt == ATTEMPTS || !(lacksLinks || reason.endsWith("Stale file handle"))) {
           throw e;
+        }
+        if (!reason.endsWith("Stale file handle")) {
+          options.add("--hard-dereference");
         }
       }
     }
   }
 
-  private String copy(AgentCall.Copy request, List<AgentCall.Item> items)
+  private String copy(
+      AgentCall.Copy request, List<String> names, List<String> options, Queue<String> remarks)
       throws IOException, InterruptedException {
-    List<String> names = items.stream().flatMap(item -> item.names().stream()).toList();
-    List<String> holes = items.get(0).dense() ? List.of() : List.of("--sparse");
     if (!request.lastCopy() || request.directories()) {
       makeParents(request.to(), names);
-      return pipe(request, names, holes, List.of());
+      return tar.pipe(request, names, options, List.of());
     }
-    try (UnfinishedCopies copies = new UnfinishedCopies(request, names)) {
-      makeParents(request.to(), copies.temporaryNames());
+    try (UnfinishedCopies copies = new UnfinishedCopies(request, names, remarks::add)) {
       String warning;
       try {
-        warning = pipe(request, names, holes, List.of(copies.tarOption()));
+        makeParents(request.to(), copies.temporaryNames());
+        warning = tar.pipe(request, copies.names(), options, List.of(copies.tarOption()));
       } catch (CommandException e) {
         copies.finish(true, progress::incrementAndGet);
         throw e;
@@ -264,46 +294,6 @@ public final class TreeCopy {
     }
   }
 
-  /** Also when it fails, the writer has ended. */
-  private String pipe(
-      AgentCall.Copy request,
-      List<String> names,
-      List<String> readerOptions,
-      List<String> writerOptions)
-      throws IOException, InterruptedException {
-    Process reader =
-        tar(
-            request.from(),
-            readerOptions,
-            "-c",
-            "--format=posix",
-            "--null",
-            "--no-recursion",
-            "-T-");
-    Process writer =
-        tar(
-            request.to(),
-            writerOptions,
-            "-xp",
-            "--keep-directory-symlink",
-            "--warning=no-timestamp");
-    Future<String> ofReader = complaints(reader);
-    Future<String> ofWriter = complaints(writer);
-    DaemonThreads.start(() -> feed(names, reader), "names");
-    boolean passed = pass(reader, writer);
-    if (writer.waitFor() != 0 && !passed) {
-      throw new CommandException("cannot write " + request.to() + ": " + result(ofWriter));
-    }
-    // Exit code 1: a file has changed while it was read.
-    if (reader.waitFor() > (request.lastCopy() ? 0 : 1)) {
-      throw new CommandException("cannot read " + request.from() + ": " + result(ofReader));
-    }
-    if (writer.exitValue() != 0) {
-      throw new CommandException("cannot write " + request.to() + ": " + result(ofWriter));
-    }
-    return (result(ofReader) + " " + result(ofWriter)).strip();
-  }
-
   /**
    * tar fails if another one makes a missing parent at the same time. The parents are private until
    * they get their own modes, at the end.
@@ -311,83 +301,20 @@ public final class TreeCopy {
   private static void makeParents(String directory, List<String> names)
       throws IOException, InterruptedException {
     Process mkdir =
-        start(Path.of(directory), List.of("sh", "-c", "umask 77; exec xargs -0 mkdir -p --"));
-    Future<String> complaints = complaints(mkdir);
-    feed(parents(names), mkdir);
+        TarPipe.start(
+            Path.of(directory), List.of("sh", "-c", "umask 77; exec xargs -0 -r mkdir -p --"));
+    Future<String> complaints = TarPipe.complaints(mkdir);
+    TarPipe.feed(parents(names), mkdir);
     if (mkdir.waitFor() != 0) {
-      throw new CommandException("cannot write " + directory + ": " + result(complaints));
+      throw new CommandException("cannot write " + directory + ": " + TarPipe.result(complaints));
     }
   }
 
   static List<String> parents(List<String> names) {
-    return names.stream().map(name -> name.substring(0, name.lastIndexOf('/'))).distinct().toList();
+    return names.stream().map(TreeCopy::parent).distinct().toList();
   }
 
-  private static Process tar(String directory, List<String> more, String... options)
-      throws IOException {
-    List<String> command = new ArrayList<>(List.of("tar"));
-    command.addAll(TAR_OPTIONS);
-    command.addAll(more);
-    command.addAll(List.of(options));
-    return start(Path.of(directory), command);
-  }
-
-  private static Process start(Path directory, List<String> command) throws IOException {
-    ProcessBuilder builder = new ProcessBuilder(command).directory(directory.toFile());
-    builder.environment().remove("TAR_OPTIONS");
-    builder.environment().put("LC_ALL", "C"); // patterns must match names that are not UTF-8
-    return builder.start();
-  }
-
-  private static void feed(List<String> names, Process process) {
-    try (OutputStream out = process.getOutputStream()) {
-      for (String name : names) {
-        out.write((name + "\0").getBytes(StandardCharsets.ISO_8859_1));
-      }
-    } catch (IOException e) {
-      process.toHandle().destroy(); // an incomplete list must not pass for a success
-    }
-  }
-
-  /** Returns false if the writer has ended early. */
-  private boolean pass(Process reader, Process writer) {
-    byte[] buffer = new byte[1 << 16];
-    try (InputStream in = reader.getInputStream();
-        OutputStream out = writer.getOutputStream()) {
-      for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
-        out.write(buffer, 0, count);
-        progress.addAndGet(count);
-      }
-      return true;
-    } catch (IOException e) {
-      return false;
-    }
-  }
-
-  /** The first line of a program's stderr, when it has ended. */
-  private static Future<String> complaints(Process process) {
-    return inThread(
-        () -> {
-          try (InputStream err = process.getErrorStream()) {
-            String text = new String(err.readNBytes(MOST_COMPLAINT_BYTES), StandardCharsets.UTF_8);
-            err.transferTo(OutputStream.nullOutputStream());
-            return text.lines().findFirst().orElse("");
-          }
-        });
-  }
-
-  private static Future<String> inThread(Callable<String> work) {
-    FutureTask<String> task = new FutureTask<>(work);
-    DaemonThreads.start(task, "copy");
-    return task;
-  }
-
-  private static String result(Future<String> task) throws InterruptedException {
-    try {
-      return task.get();
-    } catch (ExecutionException e) {
-      throw new CommandException(
-          String.valueOf(e.getCause() == null ? e : e.getCause().getMessage()), e);
-    }
+  public static String parent(String name) {
+    return name.substring(0, name.lastIndexOf('/'));
   }
 }

@@ -10,7 +10,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Consumer;
 
 /**
  * Files that are being staged out. Each is written into a temporary directory beside its place, and
@@ -20,11 +22,28 @@ import java.util.UUID;
 final class UnfinishedCopies implements AutoCloseable {
   private final String temporary = ".regionfs-up-" + UUID.randomUUID();
   private final AgentCall.Copy request;
+  private final TargetTree target;
   private final List<String> names;
+  private final Consumer<String> remarks;
 
-  UnfinishedCopies(AgentCall.Copy request, List<String> names) {
+  /** Why a file has not got its name; empty: all have. */
+  private String failure = "";
+
+  UnfinishedCopies(AgentCall.Copy request, List<String> wanted, Consumer<String> remarks) {
     this.request = request;
-    this.names = names;
+    this.target = new TargetTree(request.to());
+    this.remarks = remarks;
+    this.names = wanted.stream().filter(name -> target.isDirectory(TreeCopy.parent(name))).toList();
+    for (String parent : TreeCopy.parents(wanted)) {
+      if (!target.isDirectory(parent)) {
+        failure = target.shown(parent) + ": it is no directory";
+      }
+    }
+  }
+
+  /** Those of the wanted files that have a directory to go to. */
+  List<String> names() {
+    return names;
   }
 
   /** Where the files are written. */
@@ -49,15 +68,19 @@ final class UnfinishedCopies implements AutoCloseable {
    * @param progress runs after each file
    */
   void finish(boolean compare, Runnable progress) {
-    String failure = "";
     for (String name : names) {
       try {
         if (!compare || isComplete(name)) {
+          keepOtherVersion(name);
           FilesAt.rename(
-              FilesAt.AT_FDCWD, target(temporaryName(name)), FilesAt.AT_FDCWD, target(name), true);
+              FilesAt.AT_FDCWD,
+              target.path(temporaryName(name)),
+              FilesAt.AT_FDCWD,
+              target.path(name),
+              true);
         }
       } catch (SystemCallException e) {
-        failure = NativeText.shown(target(name)) + ": " + e.getMessage();
+        failure = target.shown(name) + ": " + e.getMessage();
       }
       progress.run();
     }
@@ -66,13 +89,34 @@ final class UnfinishedCopies implements AutoCloseable {
     }
   }
 
-  private String target(String name) {
-    return NativeText.of(request.to()) + name.substring(1);
+  /** Sets a file aside that is newer than its replacement, or was edited after the stage-in. */
+  private void keepOtherVersion(String name) throws SystemCallException {
+    Optional<FileStat> old = target.find(name).filter(FileStat::isFile);
+    if (old.isEmpty()) {
+      return;
+    }
+    long theirs = FileVersions.modified(old.get());
+    long ours = FileVersions.modified(FilesAt.stat(target.path(temporaryName(name))));
+    StagedInput.Version staged = request.input().versions().get(name);
+    boolean known = theirs == ours || (staged != null && theirs == staged.modified());
+    if (!known && (theirs > ours || request.input().isTarget()) && !isSameAsCopy(name)) {
+      remarks.accept(
+          "%s was changed outside of the cluster. That version is kept as %s"
+              .formatted(target.shown(name), target.shown(target.setAside(name))));
+    }
+  }
+
+  private boolean isSameAsCopy(String name) {
+    try {
+      return haveSameBytes(target.path(name), target.path(temporaryName(name)));
+    } catch (IOException e) {
+      return false; // in doubt, both are kept
+    }
   }
 
   private boolean isComplete(String name) {
     String original = NativeText.of(request.from()) + name.substring(1);
-    String copy = target(temporaryName(name));
+    String copy = target.path(temporaryName(name));
     try {
       FileStat stat = FilesAt.stat(original);
       return stat.type() == FilesAt.stat(copy).type()
@@ -108,7 +152,7 @@ final class UnfinishedCopies implements AutoCloseable {
 
   private void remove(String name, boolean isDirectory) {
     try {
-      FilesAt.remove(FilesAt.AT_FDCWD, target(name), isDirectory);
+      FilesAt.remove(FilesAt.AT_FDCWD, target.path(name), isDirectory);
     } catch (SystemCallException e) {
       return; // it has its name, or was never made
     }

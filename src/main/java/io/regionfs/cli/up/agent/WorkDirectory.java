@@ -24,6 +24,7 @@ import java.util.UUID;
  *
  * <pre>
  * cluster.json   the {@link ClusterPlan}
+ * input.json     the {@link StagedInput}
  * secret
  * node, replica  state directories
  * lock           held by the agent that is at work
@@ -38,6 +39,7 @@ public record WorkDirectory(Path path) {
   public static final Path DEFAULT_PARENT = Path.of("/tmp");
 
   private static final String PLAN = "cluster.json";
+  private static final String INPUT = "input.json";
   private static final int OTHERS = 0077;
   private static final int TYPE = 0170000;
   private static final int DIRECTORY = 0040000;
@@ -98,21 +100,37 @@ public record WorkDirectory(Path path) {
   }
 
   public Optional<ClusterPlan> plan() throws IOException {
+    return read(PLAN, ClusterPlan.class);
+  }
+
+  StagedInput input() throws IOException {
+    return read(INPUT, StagedInput.class).orElse(StagedInput.NONE);
+  }
+
+  private <T> Optional<T> read(String name, Class<T> type) throws IOException {
     try {
-      String text = Files.readString(path.resolve(PLAN));
-      return Optional.of(Json.convert(Json.parseObject(text), ClusterPlan.class));
+      String text = Files.readString(path.resolve(name));
+      return Optional.of(Json.convert(Json.parseObject(text), type));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (IllegalArgumentException e) {
       throw new CommandException(
-          path.resolve(PLAN) + " is damaged: unmount with 'regionfs umount', and remove " + path,
+          path.resolve(name) + " is damaged: unmount with 'regionfs umount', and remove " + path,
           e);
     }
   }
 
   public void store(ClusterPlan plan) throws IOException {
-    Path unfinished = Files.writeString(path.resolve(PLAN + ".new"), Json.write(plan));
-    Files.move(unfinished, path.resolve(PLAN), StandardCopyOption.ATOMIC_MOVE);
+    write(PLAN, plan);
+  }
+
+  void store(StagedInput input) throws IOException {
+    write(INPUT, input);
+  }
+
+  private void write(String name, Object value) throws IOException {
+    Path unfinished = Files.writeString(path.resolve(name + ".new"), Json.write(value));
+    Files.move(unfinished, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
   }
 
   boolean hasPlan() {
@@ -148,7 +166,7 @@ public record WorkDirectory(Path path) {
 
   /** Deletes the cluster's state. The plan goes last, so that an interrupted removal is found. */
   void clear() throws IOException {
-    for (Path entry : entries("{secret,node,replica,guard-*}")) {
+    for (Path entry : entries("{secret,node,replica,guard-*," + INPUT + "}")) {
       delete(entry);
     }
     Files.deleteIfExists(path.resolve(PLAN));

@@ -26,8 +26,9 @@ class TreeCopyTest {
     Files.writeString(to.resolve("good"), "old");
     // One item, so that one tar has both files.
     List<AgentCall.Item> items =
-        List.of(new AgentCall.Item(0, true, List.of("./lost/speed", "./good")));
-    AgentCall.Copy request = new AgentCall.Copy("" + from, "" + to, items, true, false);
+        List.of(new AgentCall.Item(0, true, List.of("./lost/speed", "./good"), ""));
+    AgentCall.Copy request =
+        new AgentCall.Copy("" + from, "" + to, items, true, false, AgentCall.Input.NONE);
 
     assertThatThrownBy(() -> new TreeCopy(new AtomicLong()).copy(request))
         .isInstanceOf(CommandException.class)
@@ -46,7 +47,8 @@ class TreeCopyTest {
     TreeCopy copier = new TreeCopy(new AtomicLong());
     AgentCall.Tree tree = copier.list(new AgentCall.Source("" + from, false));
 
-    copier.copy(new AgentCall.Copy("" + from, "" + to, tree.files(), false, false));
+    copier.copy(
+        new AgentCall.Copy("" + from, "" + to, tree.files(), false, false, AgentCall.Input.NONE));
 
     assertThat(to.resolve("collisions")).content().startsWith("0\n");
   }
