@@ -8,7 +8,8 @@ public interface OpenDirectory extends AutoCloseable {
   /**
    * Offers the entries after the cookie (0: all) to the receiver, "." and ".." first. Ends when the
    * receiver returns false or the directory ends. Entries that exist throughout are offered exactly
-   * once, whatever changes meanwhile.
+   * once, whatever changes meanwhile. Those that are added after the listing has begun are not
+   * offered. ENOENT if the directory was removed.
    */
   void list(long afterCookie, Receiver receiver);
 

@@ -7,12 +7,17 @@ import io.regionfs.meta.Metadata.Entry;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A directory that is listed page by page from the metadata service. The current page is kept
  * between calls. A listing from the start asks the service again. Cookies are the service's plus 2,
  * because 1 is "." and 2 is "..".
+ *
+ * <p>A listing begins with its first read, because the kernel does not report a rewinddir(3) before
+ * that. It leaves out names that are added later, so it ends whatever the reader creates or
+ * renames.
  */
 final class PagedDirectory implements OpenDirectory {
   private static final long DOT = 1;
@@ -29,33 +34,27 @@ final class PagedDirectory implements OpenDirectory {
   @GuardedBy("lock")
   private @Nullable Page kept;
 
-  /**
-   * Whether no listing has begun yet. The first listing uses the page that was fetched by the open.
-   */
+  /** The listing has only the entries below this cookie of the service; 0: none has begun. */
   @GuardedBy("lock")
-  private boolean unread = true;
+  private long limit;
 
-  private PagedDirectory(Metadata metadata, InodeId directory, Page first) {
+  PagedDirectory(Metadata metadata, InodeId directory) {
     this.metadata = metadata;
     this.directory = directory;
-    this.kept = first;
-  }
-
-  /** ENOENT, ENOTDIR. */
-  static PagedDirectory open(Metadata metadata, InodeId directory) {
-    Page first = new Page(0, metadata.list(directory, 0));
-    return new PagedDirectory(metadata, directory, first);
   }
 
   @Override
   public void list(long afterCookie, Receiver receiver) {
-    if (afterCookie == 0) {
-      rewind();
+    long position = Math.max(0, afterCookie - DOT_DOT);
+    synchronized (lock) {
+      if (afterCookie == 0 || position >= limit) { // such a cookie is from another listing
+        kept = null;
+        limit = 0;
+      }
     }
     if (afterCookie < DOT && !receiver.entry(DOT_NAME, directory, FileType.DIRECTORY, DOT)) {
       return;
     }
-    long position = Math.max(0, afterCookie - DOT_DOT);
     Page page = pageAfter(position);
     if (afterCookie < DOT_DOT
         && !receiver.entry(DOT_DOT_NAME, page.page.parent(), FileType.DIRECTORY, DOT_DOT)) {
@@ -81,15 +80,6 @@ final class PagedDirectory implements OpenDirectory {
     return true;
   }
 
-  private void rewind() {
-    synchronized (lock) {
-      if (!unread) {
-        kept = null;
-      }
-      unread = false;
-    }
-  }
-
   private Page pageAfter(long position) {
     synchronized (lock) {
       Page page = kept;
@@ -97,11 +87,24 @@ final class PagedDirectory implements OpenDirectory {
         return page;
       }
     }
-    Page fetched = new Page(position, metadata.list(directory, position));
+    DirectoryPage fetched = metadata.list(directory, position);
     synchronized (lock) {
-      kept = fetched;
+      if (limit == 0) {
+        limit = fetched.nextCookie();
+      }
+      Page page = new Page(position, below(limit, fetched));
+      kept = page;
+      return page;
     }
-    return fetched;
+  }
+
+  private static DirectoryPage below(long limit, DirectoryPage page) {
+    if (page.nextCookie() <= limit) {
+      return page;
+    }
+    List<Entry> older = page.entries().stream().filter(entry -> entry.cookie() < limit).toList();
+    boolean last = page.last() || older.size() < page.entries().size();
+    return new DirectoryPage(older, last, page.parent(), limit);
   }
 
   @Override

@@ -439,7 +439,10 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public OpenDirectory openDirectory(InodeId directory) {
     try {
-      return PagedDirectory.open(metadata, directory);
+      if (metadata.attributes(directory).type() != FileType.DIRECTORY) {
+        throw new FsException(Errno.ENOTDIR, "inode " + directory + " is no directory");
+      }
+      return new PagedDirectory(metadata, directory);
     } catch (FsException e) {
       if (directories.removed(directory, e) == null) {
         throw e;

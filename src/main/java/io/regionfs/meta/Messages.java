@@ -316,7 +316,7 @@ public final class Messages {
                         entry.getCookie()))
             .toList(),
         message.getLast(),
-        new InodeId(message.getParent()));
+        new InodeId(message.getParent()), message.getNextCookie() == 0 ? Long.MAX_VALUE : message.getNextCookie());
   }
 
   static ClusterNode node(NodeInfo message) {

@@ -414,8 +414,9 @@ public interface Metadata extends AutoCloseable {
 
   /**
    * @param last whether this is the last page
+   * @param nextCookie entries that are added after this page was read have at least this cookie
    */
-  record DirectoryPage(List<Entry> entries, boolean last, InodeId parent) {}
+  record DirectoryPage(List<Entry> entries, boolean last, InodeId parent, long nextCookie) {}
 
   /**
    * @param cookie larger than that of every older entry; an entry keeps its cookie as long as its

@@ -2,6 +2,8 @@ package io.regionfs.nio;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fs.OpenDirectory;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
@@ -94,6 +96,16 @@ final class ClusterDirectoryStream implements DirectoryStream<Path> {
   private synchronized void read(long from) {
     entries.clear();
     ended = true;
+    try {
+      list(from);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) { // as in readdir(3), a removed directory is empty
+        throw e;
+      }
+    }
+  }
+
+  private void list(long from) {
     directory.list(
         from,
         (name, inode, type, next) -> {

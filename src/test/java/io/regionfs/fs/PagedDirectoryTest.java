@@ -22,6 +22,7 @@ class PagedDirectoryTest {
 
   private final TreeMap<Long, String> entries = new TreeMap<>();
   private int pages;
+  private long nextCookie = 1;
 
   private final Metadata metadata =
       (Metadata)
@@ -41,16 +42,17 @@ class PagedDirectoryTest {
                         Name.of(e.getValue()), new InodeId(e.getKey()), FileType.FILE, e.getKey()))
             .toList();
     boolean last = entries.tailMap(after, false).size() == page.size();
-    return new DirectoryPage(page, last, InodeId.ROOT);
+    return new DirectoryPage(page, last, InodeId.ROOT, nextCookie);
   }
 
   private PagedDirectory open() {
-    return PagedDirectory.open(metadata, DIRECTORY);
+    return new PagedDirectory(metadata, DIRECTORY);
   }
 
   private void add(int... cookies) {
     for (int cookie : cookies) {
       entries.put((long) cookie, "f" + cookie);
+      nextCookie = cookie + 1L;
     }
   }
 
@@ -89,6 +91,29 @@ class PagedDirectoryTest {
   }
 
   @Test
+  void theFirstReadShowsWhatWasAddedSinceTheOpen() {
+    try (PagedDirectory directory = open()) {
+      add(1);
+      assertThat(Files.list(directory, 2)).containsExactly(".", "..", "f1");
+    }
+  }
+
+  @Test
+  void aListingEndsAlthoughItsReaderRenamesEveryEntry() {
+    add(1, 2, 3, 4, 5, 6, 7);
+    try (PagedDirectory directory = open()) {
+      List<String> names = new ArrayList<>();
+      long cookie = 2;
+      for (int i = 1; i < 20; i++) {
+        cookie = takeOne(directory, cookie, names);
+        entries.remove((long) i);
+        add(i + 7);
+      }
+      assertThat(names).containsExactly("f1", "f2", "f3", "f4", "f5", "f6", "f7");
+    }
+  }
+
+  @Test
   void aListingGoesOnAtAnyCookie() {
     add(1, 2, 3, 4, 5, 6, 7);
     try (PagedDirectory directory = open()) {
@@ -118,7 +143,7 @@ class PagedDirectoryTest {
       for (int i = 0; i < 9; i++) {
         cookie = takeOne(directory, cookie, names);
       }
-      assertThat(names).startsWith(".", "..", "f1", "f2").contains("f3", "f4", "f6", "f9");
+      assertThat(names).startsWith(".", "..", "f1", "f2").endsWith("f3", "f4", "f6");
       assertThat(names).doesNotHaveDuplicates();
     }
   }

@@ -78,6 +78,7 @@ class TreeReadingTest {
       home.fs.setXattr(empty("f" + i), COLOUR, ("c" + i % 7).getBytes(UTF_8), 0, Files.CALLER);
       home.fs.makeSymlink(InodeId.ROOT, Name.of("l" + i), ("f" + i).getBytes(UTF_8), Files.CALLER);
     }
+    var unused = reader.fs.attributes(InodeId.ROOT); // as the kernel does before it opens
     int before = nodes.queries.get();
     for (int round = 0; round < 2; round++) {
       assertThat(list(reader)).hasSize(3000);

@@ -38,7 +38,7 @@ class ListingsAheadTest {
         subdirectories
             .mapToObj(id -> new Entry(Name.of("d" + id), new InodeId(id), FileType.DIRECTORY, id))
             .toList();
-    ahead.listed(new DirectoryPage(entries, true, new InodeId(1)));
+    ahead.listed(new DirectoryPage(entries, true, new InodeId(1), Long.MAX_VALUE));
   }
 
   /** The next directories that are fetched. No further one follows. */

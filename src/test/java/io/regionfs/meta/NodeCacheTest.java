@@ -116,7 +116,8 @@ class NodeCacheTest {
             new Metadata.Entry(
                 Name.of("name" + cookie), new InodeId(cookie), FileType.FILE, cookie)),
         last,
-        InodeId.ROOT);
+        InodeId.ROOT,
+        Long.MAX_VALUE);
   }
 
   @Test

@@ -87,7 +87,11 @@ final class Queries {
     ListingPage page = new ListingPage(inodes, list);
     boolean last = directory.visitAfter(list.getAfterCookie(), page);
     return Reply.newBuilder()
-        .setPage(page.message().setParent(directory.parent).setLast(last))
+        .setPage(
+            page.message()
+                .setParent(directory.parent)
+                .setLast(last)
+                .setNextCookie(directory.nextCookie()))
         .build();
   }
 
