@@ -71,7 +71,12 @@ public final class DelegatedNamespace {
   public void add(DelegatedPart part) {
     part.getInodesList().forEach(inode -> InodeRecords.restore(namespace, inode));
     part.getEntriesList().forEach(entries -> InodeRecords.restore(namespace, entries));
-    part.getInodesList().forEach(inode -> backups.added(inode.getId()));
+    for (SnapshotInode inode : part.getInodesList()) {
+      backups.added(inode.getId());
+      if (inodes.find(inode.getId()) instanceof Directory directory) {
+        inodes.noteNames(directory);
+      }
+    }
     // New files have to know their quota. The limits are the service's business.
     part.getLimitedList().forEach(id -> inodes.quotas().ofDirectory(id).maxInodes = Long.MAX_VALUE);
   }
@@ -225,13 +230,8 @@ public final class DelegatedNamespace {
     } else if (inode != null && inode.links == 0) {
       named.addAll(directories()); // it leaves with any of them
     } else if (inode != null) {
-      directories().stream().filter(directory -> hasNameOf(directory, id)).forEach(named::add);
+      inodes.forEachNameOf(inode, (directory, entry) -> named.add(directory.id));
     }
-  }
-
-  private boolean hasNameOf(long directory, long inode) {
-    return inodes.find(directory) instanceof Directory found
-        && !found.visitAfter(0, entry -> entry.inode != inode);
   }
 
   /** Whether the query can be answered from what is here. */
@@ -291,13 +291,7 @@ public final class DelegatedNamespace {
 
   /** The files that are open and have no name. They leave with any directory. */
   public List<Long> nameless() {
-    List<Long> found = new ArrayList<>();
-    for (Inode one = inodes.table().after(0); one != null; one = inodes.table().after(one.id)) {
-      if (one.links == 0) {
-        found.add(one.id);
-      }
-    }
-    return found;
+    return inodes.nameless();
   }
 
   /**
@@ -331,8 +325,7 @@ public final class DelegatedNamespace {
     for (long id : leaving) {
       Inode inode = inodes.find(id);
       if (inode != null) {
-        inodes.table().remove(inode);
-        inodes.layouts().remove(inode.layout());
+        inodes.leave(inode);
         Quota own = inodes.quotas().find(id);
         if (own != null) {
           inodes.quotas().remove(own);

@@ -65,6 +65,14 @@ class Inode {
   /** Null while the inode has no extended attributes. */
   @Nullable Xattrs xattrs;
 
+  /**
+   * The latest name and its directory, which {@link Inodes} derives. Null if that name was removed,
+   * although the inode may have others.
+   */
+  @Nullable Entry name;
+
+  @Nullable Directory namedIn;
+
   Inode(long id, Create create, int gid, int mode, long now) {
     this.id = id;
     this.layout =

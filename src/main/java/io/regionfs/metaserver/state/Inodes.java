@@ -37,6 +37,7 @@ public final class Inodes {
   private final Exports exports = new Exports();
   private final NavigableSet<Long> evicting = new TreeSet<>();
   private final TreeSet<Long> caches = new TreeSet<>();
+  private final NavigableSet<Long> nameless = new TreeSet<>();
   private final Quotas quotas = new Quotas();
   private final Delegations delegations = new Delegations(quotas.hosts());
   private @Nullable Set<Long> removed;
@@ -90,20 +91,68 @@ public final class Inodes {
     void with(Directory directory, Entry entry);
   }
 
-  /** Calls the given function for each name of the inode. This searches all directories. */
-  void forEachNameOf(Inode inode, NameUse use) {
-    for (long id = 1; id <= lastId; id++) {
-      if (table.find(id) instanceof Directory directory) {
+  /**
+   * Calls the given function for each name of a file. Only for a file that has or had hard links
+   * are the directories searched.
+   */
+  void forEachNameOf(Inode file, NameUse use) {
+    if (file.links == 1 && file.namedIn != null && file.name != null) {
+      use.with(file.namedIn, file.name);
+      return;
+    }
+    int[] missing = {file.links};
+    for (Inode one = table.after(0); one != null && missing[0] > 0; one = table.after(one.id)) {
+      if (one instanceof Directory directory) {
         directory.visitAfter(
             0,
             entry -> {
-              if (entry.inode == inode.id) {
+              if (entry.inode == file.id) {
                 use.with(directory, entry);
+                missing[0]--;
               }
-              return true;
+              return missing[0] > 0;
             });
       }
     }
+  }
+
+  /** To be called when a directory has been restored with its entries and their inodes. */
+  void noteNames(Directory directory) {
+    directory.visitAfter(
+        0,
+        entry -> {
+          noteName(directory, entry);
+          return true;
+        });
+  }
+
+  private void noteName(Directory directory, Entry entry) {
+    Inode inode = table.find(entry.inode);
+    if (inode != null) {
+      inode.name = entry;
+      inode.namedIn = directory;
+      nameless.remove(inode.id);
+    }
+  }
+
+  private void forgetName(Entry entry) {
+    Inode inode = table.find(entry.inode);
+    if (inode != null && inode.name == entry) {
+      inode.name = null;
+      inode.namedIn = null;
+    }
+  }
+
+  /** The inodes that have no name and are still open, in ascending order. */
+  List<Long> nameless() {
+    return List.copyOf(nameless);
+  }
+
+  /** Takes an inode out without any effect on the others, because its delegation has ended. */
+  void leave(Inode inode) {
+    table.remove(inode);
+    nameless.remove(inode.id);
+    layouts.remove(inode.layout());
   }
 
   InodeTable table() {
@@ -191,6 +240,9 @@ public final class Inodes {
   /** Adds an inode without a name. In a snapshot, names are restored with their directories. */
   void put(Inode inode) {
     table.add(inode);
+    if (inode.links == 0) {
+      nameless.add(inode.id);
+    }
     mutations.added(inode);
     inode.setLayout(layouts.add(inode.layout()));
   }
@@ -255,6 +307,7 @@ public final class Inodes {
   void enter(Directory directory, ByteString name, Inode inode) {
     mutations.beforeNames(directory);
     Entry entry = directory.add(name, inode.id);
+    noteName(directory, entry);
     exports.entered(directory, entry);
     mutations.added(directory, entry);
   }
@@ -262,6 +315,7 @@ public final class Inodes {
   void strike(Directory directory, Entry entry) {
     mutations.beforeNames(directory);
     mutations.before(directory, entry);
+    forgetName(entry);
     exports.struck(directory, entry);
     directory.remove(entry);
   }
@@ -270,8 +324,10 @@ public final class Inodes {
   void replace(Directory directory, Entry entry, Inode inode) {
     mutations.beforeNames(directory);
     mutations.before(directory, entry);
+    forgetName(entry);
     exports.struck(directory, entry);
     entry.inode = inode.id;
+    noteName(directory, entry);
     exports.entered(directory, entry);
     mutations.added(directory, entry);
   }
@@ -290,6 +346,9 @@ public final class Inodes {
     } else {
       inode.links--;
     }
+    if (inode.links == 0) {
+      nameless.add(inode.id);
+    }
     return removeIfDead(inode);
   }
 
@@ -303,6 +362,7 @@ public final class Inodes {
     }
     mutations.beforeRemoval(inode);
     table.remove(inode);
+    nameless.remove(inode.id);
     if (removed != null) {
       removed.add(inode.id);
     }

@@ -44,6 +44,7 @@ final class SnapshotReader {
       SnapshotRecord record = next();
       if (record.hasEnd()) {
         check(record.getEnd(), (int) sum);
+        noteNames(namespace.inodes());
         return namespace;
       }
       try {
@@ -52,6 +53,15 @@ final class SnapshotReader {
         throw damaged("record " + records + " does not fit: " + e.getMessage(), e);
       }
       records++;
+    }
+  }
+
+  /** A name may come before its inode. */
+  private static void noteNames(Inodes inodes) {
+    for (Inode one = inodes.table().after(0); one != null; one = inodes.table().after(one.id)) {
+      if (one instanceof Directory directory) {
+        inodes.noteNames(directory);
+      }
     }
   }
 
