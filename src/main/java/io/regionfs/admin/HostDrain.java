@@ -1,5 +1,6 @@
 package io.regionfs.admin;
 
+import io.regionfs.meta.Metadata;
 import io.regionfs.model.Counts;
 import java.io.PrintWriter;
 import java.util.HashSet;
@@ -32,6 +33,11 @@ public record HostDrain(TreeWalk tree, String host) {
    * @param err shows the progress, if it is a terminal
    */
   public MoveOutcome run(PrintWriter err) {
+    var unused = tree.node().ask(ControlCommand.DRAIN, new MoveMessages.Drain(host, true));
+    // In delegated directories, nodes choose from their own lists of hosts without the service.
+    if (!pause(Metadata.RECENT_NODES.toMillis())) {
+      throw new CommandException("interrupted: run this again");
+    }
     MoveOutcome all = MoveOutcome.NONE;
     MoveOutcome last;
     int round = 0;
@@ -109,11 +115,13 @@ public record HostDrain(TreeWalk tree, String host) {
 
   /** Waits a little if there is a file for which that may help. */
   private boolean mayMoveLater(MoveOutcome outcome) {
-    if (!openness(outcome).contains(false)) {
-      return false;
-    }
+    return openness(outcome).contains(false) && pause(PAUSE_MILLIS);
+  }
+
+  /** False if the thread was interrupted. */
+  private static boolean pause(long millis) {
     try {
-      Thread.sleep(PAUSE_MILLIS);
+      Thread.sleep(millis);
       return true;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

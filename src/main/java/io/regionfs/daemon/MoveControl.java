@@ -43,6 +43,12 @@ import org.jspecify.annotations.Nullable;
 final class MoveControl {
   private static final Duration DEADLINE = Duration.ofSeconds(5);
 
+  /** A host has renewed its lease within this time, unless it is in trouble. */
+  private static final Duration RENEWAL = Duration.ofMillis(1500);
+
+  private static final Duration REPORT = Duration.ofSeconds(8);
+  private static final long REPORT_POLL_MILLIS = 50;
+
   /** With so many reads and writes of programs, moves leave room for them. */
   private static final int BUSY_PER_SECOND = 50;
 
@@ -188,13 +194,38 @@ final class MoveControl {
     String name = request.host();
     for (ClusterNode node : metadata.nodes()) {
       if (node.name().equals(name) && node.alive()) {
-
         HomeReply reply =
             call(node, HomeCall.newBuilder().setTakeNoFiles(request.drains()).build());
+        awaitReport(node, request.drains());
         return new MoveMessages.Draining(node.id().value(), reply.getRemaining().getInodesList());
       }
     }
     throw new CommandException("no host " + name + " is up: see 'regionfs host list'");
+  }
+
+  /** Waits until the host has told the metadata service, from which all others learn it. */
+  private void awaitReport(ClusterNode host, boolean drained) {
+    long start = System.nanoTime();
+    while (true) {
+      long waited = System.nanoTime() - start;
+      for (ClusterNode now : metadata.nodes()) {
+        // An older release only reports that it has no free memory.
+        boolean seemsDrained = drained && now.freeBytes() == 0 && waited > RENEWAL.toNanos();
+        boolean reported = !now.fabric().isEmpty() && (now.drained() == drained || seemsDrained);
+        if (now.id().equals(host.id()) && reported) {
+          return;
+        }
+      }
+      if (waited > REPORT.toNanos()) {
+        throw new CommandException(
+            host.name() + " does not reach the metadata service: run this again when it does");
+      }
+      try {
+        Thread.sleep(REPORT_POLL_MILLIS);
+      } catch (InterruptedException e) {
+        throw new CommandException("the mount is ending", e);
+      }
+    }
   }
 
   @SuppressWarnings("MustBeClosedChecker") // closed by the transport, or when the host is gone

@@ -363,6 +363,7 @@ public final class Node implements ServingProcess {
             LentMemory.open(
                 directory.options(), fabric, ports.memory().address(), remote::newBuffer));
     lent.recordAppendsIn(records.appends());
+    lent.recordDrainIn(records);
     lifetimes.add("fate of the memory", () -> settle(directory, lent, state));
     RemoteRegions copies =
         lifetimes.add(
@@ -738,7 +739,8 @@ public final class Node implements ServingProcess {
         readOnlyHost() ? 0 : lent.offeredBytes(),
         lent.takenBytes(),
         status.regions(),
-        fabric.description());
+        fabric.description(),
+        lent.isDraining());
   }
 
   /** Does what the metadata service asks of this node. */

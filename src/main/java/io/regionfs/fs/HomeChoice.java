@@ -13,8 +13,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Chooses the home of a new file: this host while it has room, then the emptiest one. A directory
- * can ask for another choice. A host that is away, changes nothing or lends no memory is never
- * chosen.
+ * can ask for another choice. A host that is away, is drained, changes nothing or lends no memory
+ * is never chosen.
  *
  * <p>While this host has room, that costs no call. Otherwise the list of nodes is read at most once
  * a second.
@@ -49,9 +49,11 @@ final class HomeChoice {
     };
   }
 
-  boolean lends(NodeId host) {
+  boolean takesFiles(NodeId host) {
     return metadata.recentNodes().stream()
-        .anyMatch(node -> node.id().equals(host) && node.isLender());
+        .anyMatch(
+            node ->
+                node.id().equals(host) && node.isLender() && !isUnknown(node) && !node.drained());
   }
 
   private NodeId here() {
@@ -60,23 +62,25 @@ final class HomeChoice {
 
   /** The named host if it has room. Otherwise, a file is made as if the directory did not ask. */
   private NodeId named(String name) {
-    for (ClusterNode node : metadata.recentNodes()) {
-      if (node.name().equals(name) && !node.readOnly() && hasRoom(node)) {
-        return node.id();
+    for (long start = System.nanoTime(); true; pause()) {
+      ClusterNode node =
+          metadata.recentNodes().stream()
+              .filter(one -> one.name().equals(name) && !one.readOnly())
+              .findFirst()
+              .orElse(null);
+      if (node == null || node.id().equals(self) || System.nanoTime() - start > UNKNOWN_NANOS) {
+        return here();
+      }
+      if (!isUnknown(node)) { // otherwise it may be drained
+        boolean hasRoom = Regions.hasRoom(node.capacityBytes(), node.usedBytes());
+        return hasRoom && !node.drained() ? node.id() : here();
       }
     }
-    return here();
   }
 
   /** Other hosts than a file's home, the emptiest first. */
   List<NodeId> others(NodeId home, int most) {
     return Placer.among(metadata.recentNodes()).except(List.of(home)).emptiest(most, 0);
-  }
-
-  private boolean hasRoom(ClusterNode node) {
-    return node.id().equals(self)
-        ? regions.hasRoom()
-        : isUnknown(node) || Regions.hasRoom(node.capacityBytes(), node.usedBytes());
   }
 
   private static boolean isUnknown(ClusterNode node) {
@@ -95,7 +99,10 @@ final class HomeChoice {
       if (nodes.stream().noneMatch(HomeChoice::isUnknown)
           || System.nanoTime() - start > UNKNOWN_NANOS) {
         throw new FsException(
-            Errno.ENOSPC, "no living host lends memory: mount on one with --memory first");
+            Errno.ENOSPC,
+            nodes.stream().anyMatch(ClusterNode::drained)
+                ? "all hosts that lend memory are drained: run 'regionfs drain --undo HOST'"
+                : "no living host lends memory: mount on one with --memory first");
       }
       pause();
     }

@@ -53,14 +53,17 @@ final class Placement {
       Wish wish = wishes.getOrDefault(parent, Wish.NONE);
       try {
         NodeId oldest = wish.home.isEmpty() ? metadata.evictions().homeOfNewFile(parent) : null;
-        NodeId home = oldest != null && choice.lends(oldest) ? oldest : choice.choose(wish.home);
+        NodeId home =
+            oldest != null && choice.takesFiles(oldest) ? oldest : choice.choose(wish.home);
         return make.apply(file.at(layout(file, wish.stripe, home), wish.home, wish.stripe));
       } catch (FsException e) {
         if (e.errno() != Errno.EREMCHG || attempt == MOST_ATTEMPTS) {
           throw e;
         }
       }
-      learn(parent);
+      if (!learn(parent)) {
+        metadata.distrustRecentNodes(); // a chosen host is drained or gone
+      }
     }
   }
 
@@ -82,16 +85,14 @@ final class Placement {
     return wanted.matches("[1-3]") ? Integer.parseInt(wanted) : Math.max(1, file.replicas());
   }
 
-  private void learn(InodeId directory) {
+  /** Returns whether the directory asks for something else than was known. */
+  private boolean learn(InodeId directory) {
     if (wishes.size() >= MOST_REMEMBERED) {
       wishes.clear();
     }
     Wish wish = new Wish(attribute(directory, HOME), attribute(directory, STRIPE));
-    if (wish.equals(Wish.NONE)) {
-      wishes.remove(directory);
-    } else {
-      wishes.put(directory, wish);
-    }
+    Wish known = wish.equals(Wish.NONE) ? wishes.remove(directory) : wishes.put(directory, wish);
+    return !wish.equals(known == null ? Wish.NONE : known);
   }
 
   private String attribute(InodeId directory, byte[] name) {

@@ -13,6 +13,7 @@ import java.net.InetSocketAddress;
  * @param program whether it is a program without a mount, which lends no memory
  * @param version of its program; empty if it is older than this field
  * @param knowsLayouts false for a node of a release without {@link io.regionfs.model.Layout}
+ * @param drained whether it takes no new files
  */
 public record ClusterNode(
     NodeId id,
@@ -27,7 +28,8 @@ public record ClusterNode(
     boolean readOnly,
     boolean program,
     String version,
-    boolean knowsLayouts) {
+    boolean knowsLayouts,
+    boolean drained) {
 
   /**
    * Whether a file can have its home there, or a copy, and use this many bytes more than now. The

@@ -1,7 +1,6 @@
 package io.regionfs.meta;
 
 import io.regionfs.model.NodeId;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -14,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * used, so nodes can still find each other.
  */
 final class KnownNodes {
-  private static final Duration FRESH = Duration.ofSeconds(1);
+  private static final long NO_VERSION = -1;
 
   private final Supplier<@Nullable List<ClusterNode>> tryToList;
   private final Supplier<List<ClusterNode>> list;
@@ -36,6 +35,14 @@ final class KnownNodes {
   /** Sets the present version of the service's list. */
   void version(long now) {
     version = now;
+  }
+
+  /** The list is known to be outdated. */
+  void distrust() {
+    Listing known = listing;
+    if (known != null) {
+      listing = new Listing(known.nodes, known.living, NO_VERSION, known.heardNanos);
+    }
   }
 
   /** Null if there is no such node. */
@@ -69,7 +76,8 @@ final class KnownNodes {
   }
 
   private boolean isStale(Listing known) {
-    return known.version != version || System.nanoTime() - known.heardNanos > FRESH.toNanos();
+    return known.version != version
+        || System.nanoTime() - known.heardNanos > Metadata.RECENT_NODES.toNanos();
   }
 
   private Listing heard(List<ClusterNode> nodes, long version) {

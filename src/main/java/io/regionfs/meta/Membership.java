@@ -126,7 +126,12 @@ public final class Membership implements AutoCloseable {
   }
 
   /** What a node reports with every renewal. */
-  public record Load(long capacityBytes, long usedBytes, long regions, String fabric) {}
+  public record Load(
+      long capacityBytes, long usedBytes, long regions, String fabric, boolean drained) {
+    public Load(long capacityBytes, long usedBytes, long regions, String fabric) {
+      this(capacityBytes, usedBytes, regions, fabric, false);
+    }
+  }
 
   /** Handles what the service reports to the node. One thread calls all methods but the last. */
   public interface Listener {
@@ -375,6 +380,7 @@ public final class Membership implements AutoCloseable {
             .setUsedBytes(load.usedBytes)
             .setRegions(load.regions)
             .setFabric(load.fabric)
+            .setDrained(load.drained)
             .setQuotasVersion(quotasVersion)
             .addAllRecentOpens(evictions.isActive() ? evictions.opens().takeSome() : List.of())
             .build();

@@ -333,7 +333,7 @@ public final class Messages {
         message.getReadOnly(),
         message.getProgram(),
         message.getVersion(),
-        message.getKnowsLayouts());
+        message.getKnowsLayouts(), message.getDrained());
   }
 
   /** As {@code IP:PORT}. */

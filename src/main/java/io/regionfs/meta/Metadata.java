@@ -1,5 +1,6 @@
 package io.regionfs.meta;
 
+import java.time.Duration;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Exporter;
@@ -32,6 +33,9 @@ public interface Metadata extends AutoCloseable {
    * is not in the file's group.
    */
   int ACL_KILL_SETGID = 0x100;
+
+  /** For how long a node uses its list of {@link #recentNodes}. */
+  Duration RECENT_NODES = Duration.ofSeconds(1);
 
   /**
    * The extended attribute of a directory that says where files that are made in it have their
@@ -349,6 +353,9 @@ public interface Metadata extends AutoCloseable {
    * While the service does not answer, the last known ones.
    */
   List<ClusterNode> recentNodes();
+
+  /** Has the next {@link #recentNodes} ask the service. */
+  void distrustRecentNodes();
 
   /**
    * Finds a node by its id. The list of nodes is cached and read again when it has changed. EIO if

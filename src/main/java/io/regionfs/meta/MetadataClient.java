@@ -390,6 +390,11 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
+  public void distrustRecentNodes() {
+    known.distrust();
+  }
+
+  @Override
   public ClusterNode node(NodeId id) {
     ClusterNode node = known.find(id);
     if (node == null) {

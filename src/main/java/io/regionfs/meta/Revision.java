@@ -17,7 +17,10 @@ public final class Revision {
   /** A node that has ended is not forgotten while directories are delegated to it. */
   public static final int KEEPS_HOLDERS = 1;
 
-  public static final int LATEST = 2;
+  /** The caller chooses again when the leader refuses a drained host for a new file. */
+  public static final int AVOIDS_DRAINED_HOSTS = 3;
+
+  public static final int LATEST = 3;
 
   private Revision() {}
 }

@@ -228,9 +228,10 @@ final class LeaderState implements AutoCloseable {
    *     refusal sure.
    */
   private CompletableFuture<Reply> propose(Request request, Operation operation, boolean current) {
+    Reply drained = members.refusalOfDrained(request, operation);
     Reply refusal =
-        request.hasCaller()
-            ? replica.<@Nullable Reply>read(names -> refusal(names, request, operation))
+        request.hasCaller() || drained != null
+            ? replica.<@Nullable Reply>read(names -> refusal(names, request, operation, drained))
             : null;
     if (refusal == null) {
       return proposeChecked(request, operation);
@@ -244,11 +245,13 @@ final class LeaderState implements AutoCloseable {
         : proposals.barrier().thenCompose(passed -> propose(request, operation, true));
   }
 
-  /** A command that was carried out before may have changed what its caller may do. */
-  private static @Nullable Reply refusal(Namespace names, Request request, Operation operation) {
-    return names.answered(request.getClientId(), request.getSequence()) == null
-        ? names.refusal(request.getCaller(), operation)
-        : null;
+  /** A command that was carried out before gets its earlier reply, whatever has changed since. */
+  private static @Nullable Reply refusal(
+      Namespace names, Request request, Operation operation, @Nullable Reply drained) {
+    if (names.answered(request.getClientId(), request.getSequence()) != null) {
+      return null;
+    }
+    return drained != null ? drained : names.refusal(request.getCaller(), operation);
   }
 
   /** Proposes the command again when delegated directories that it needs have been returned. */

@@ -1,5 +1,7 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.meta.Messages;
+import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Nodes;
@@ -7,7 +9,9 @@ import io.regionfs.metaserver.state.QuotaSpace;
 import io.regionfs.metaserver.state.Quotas;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
+import io.regionfs.model.NodeId;
 import io.regionfs.proto.AddNode;
+import io.regionfs.proto.Create;
 import io.regionfs.proto.ExpireNode;
 import io.regionfs.proto.Membership;
 import io.regionfs.proto.NodeInfo;
@@ -186,6 +190,28 @@ final class NodeMembership {
     return reply.build();
   }
 
+  /**
+   * EREMCHG if a node has chosen another host for a new file, and that host has been drained since;
+   * otherwise null.
+   */
+  @Nullable Reply refusalOfDrained(Request request, Operation operation) {
+    Create create = operation.getCreate();
+    if (!create.hasParentHome() || request.getRevision() < Revision.AVOIDS_DRAINED_HOSTS) {
+      return null;
+    }
+    List<NodeId> hosts =
+        create.hasLayout()
+            ? Messages.layout(create.getLayout()).hosts()
+            : List.of(new NodeId(create.getHome()));
+    for (NodeId host : hosts) {
+      Renew load = leases.load(host.value());
+      if (load != null && load.getDrained() && host.value() != request.getNode()) {
+        return FixedReplies.refusal(Errno.EREMCHG, "node " + host + " is drained");
+      }
+    }
+    return null;
+  }
+
   CompletableFuture<Reply> leave(int node) {
     leases.end(node);
     caches.left(node);
@@ -306,7 +332,8 @@ final class NodeMembership {
       info.setCapacityBytes(load.getCapacityBytes())
           .setUsedBytes(load.getUsedBytes())
           .setRegions(load.getRegions())
-          .setFabric(load.getFabric());
+          .setFabric(load.getFabric())
+          .setDrained(load.getDrained());
     }
     return info.build();
   }

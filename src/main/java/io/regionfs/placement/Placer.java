@@ -32,7 +32,7 @@ public final class Placer {
   public static Placer among(Collection<ClusterNode> nodes) {
     return new Placer(
         nodes.stream()
-            .filter(node -> node.isLender() && node.capacityBytes() > 0)
+            .filter(node -> node.isLender() && !node.drained() && node.capacityBytes() > 0)
             .sorted(Comparator.comparingLong(ClusterNode::freeBytes).reversed())
             .toList());
   }

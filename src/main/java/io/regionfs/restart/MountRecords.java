@@ -179,6 +179,15 @@ public final class MountRecords implements AutoCloseable {
     table.set(Header.CACHE_NANOS, time.toNanos());
   }
 
+  /** Whether the host takes no new files. That lasts as long as the mount. */
+  public boolean isDrained() {
+    return table.get(Header.DRAINED) != 0;
+  }
+
+  public void drained(boolean now) {
+    table.set(Header.DRAINED, now ? 1 : 0);
+  }
+
   /** This process ends next, on purpose. */
   public void handedOver(boolean now) {
     table.set(Header.HANDED_OVER, now ? 1 : 0);

@@ -78,7 +78,8 @@ final class RecordTable implements AutoCloseable {
     HANDED_OVER(12),
     HANDOVERS(13),
     CRASHES(14),
-    EARLY_ENDS(15);
+    EARLY_ENDS(15),
+    DRAINED(16);
 
     private final int word;
 

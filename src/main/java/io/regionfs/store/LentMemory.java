@@ -14,6 +14,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.restart.AppendRecords;
+import io.regionfs.restart.MountRecords;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
@@ -36,6 +37,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -96,6 +98,7 @@ public final class LentMemory implements Regions {
   private volatile boolean closed;
 
   private volatile boolean draining;
+  private volatile Consumer<Boolean> drainRecord = drained -> {};
   private volatile AppendLog appends = AppendLog.NONE;
 
   /** Looks after the replicas of this host's regions. */
@@ -720,7 +723,14 @@ public final class LentMemory implements Regions {
 
   /** While this host is being drained, new files and files that move go to other hosts. */
   public void takeNoFiles(boolean draining) {
+    drainRecord.accept(draining);
     this.draining = draining;
+  }
+
+  /** Takes over whether an earlier process of the mount was drained, and tells a later one. */
+  public void recordDrainIn(MountRecords records) {
+    draining = records.isDrained();
+    drainRecord = records::drained;
   }
 
   public boolean isDraining() {

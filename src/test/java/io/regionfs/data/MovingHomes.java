@@ -390,7 +390,8 @@ final class MovingHomes implements AutoCloseable {
         false,
         false,
         "",
-        true);
+        true,
+        false);
   }
 
   /** The regions as programs of a home see them. */

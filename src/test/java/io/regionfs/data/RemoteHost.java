@@ -87,7 +87,8 @@ public final class RemoteHost implements AutoCloseable {
             false,
             false,
             "",
-            true);
+            true,
+            false);
   }
 
   /** As if its process ended; its memory directory stays. */
@@ -155,7 +156,8 @@ public final class RemoteHost implements AutoCloseable {
                   false,
                   false,
                   "",
-                  true);
+                  true,
+                  false);
             });
   }
 

@@ -25,6 +25,8 @@ class HomeChoiceTest {
   private final FakeRegions regions = new FakeRegions();
   private final AtomicInteger calls = new AtomicInteger();
   private final List<ClusterNode> nodes = new ArrayList<>();
+  private final Set<NodeId> drained = new HashSet<>();
+  private Runnable afterListing = () -> {};
   private final HomeChoice choice = new HomeChoice(metadata(), regions, SELF);
 
   private Metadata metadata() {
@@ -35,7 +37,9 @@ class HomeChoiceTest {
             (proxy, method, arguments) -> {
               assertThat(method.getName()).isEqualTo("recentNodes");
               calls.incrementAndGet();
-              return List.copyOf(nodes);
+              List<ClusterNode> listed = List.copyOf(nodes);
+              afterListing.run();
+              return listed;
             });
   }
 
@@ -59,7 +63,8 @@ class HomeChoiceTest {
             readOnly,
             false,
             "",
-            true));
+            true,
+            drained.contains(id)));
   }
 
   @Test
@@ -110,8 +115,36 @@ class HomeChoiceTest {
     assertThat(choice.choose("node2")).isEqualTo(SELF);
     nodes.clear();
     assertThat(choice.choose("node2")).isEqualTo(SELF);
-    host(TWO, 0, 0, false, ""); // as after a change of the service's leader
+  }
+
+  @Test
+  void afterAChangeOfTheLeaderANamedHostHasToReportFirst() {
+    afterListing =
+        () -> {
+          nodes.clear();
+          host(TWO, 1600, 0);
+        };
+    host(TWO, 0, 0, false, "");
     assertThat(choice.choose("node2")).isEqualTo(TWO);
+
+    nodes.clear();
+    host(TWO, 0, 0, false, "");
+    drained.add(TWO);
+    assertThat(choice.choose("node2")).isEqualTo(SELF);
+  }
+
+  @Test
+  void aDrainedHostIsNotChosenEvenIfAllOthersAreFull() {
+    regions.room = false;
+    drained.add(SELF);
+    host(SELF, 100, 100);
+    assertThatThrownBy(() -> choice.choose("")).hasMessageContaining("drain --undo");
+    assertThat(choice.takesFiles(SELF)).isFalse();
+
+    host(TWO, 1000, 1000);
+    for (int i = 0; i < 50; i++) {
+      assertThat(choice.choose("")).isEqualTo(TWO);
+    }
   }
 
   @Test

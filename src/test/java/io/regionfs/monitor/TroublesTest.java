@@ -38,7 +38,8 @@ class TroublesTest {
     InetSocketAddress address = InetSocketAddress.createUnresolved(name, 1);
     NodeId id = new NodeId(name.equals("a") ? 1 : 2);
     ClusterNode node =
-        new ClusterNode(id, name, address, address, alive, 0, 0, 0, "", false, false, "", true);
+        new ClusterNode(
+            id, name, address, address, alive, 0, 0, 0, "", false, false, "", true, false);
     return new Host(node, now, alive && now == null ? "does not answer" : "");
   }
 

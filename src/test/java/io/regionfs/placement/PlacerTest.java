@@ -29,7 +29,8 @@ class PlacerTest {
         false,
         false,
         "",
-        true);
+        true,
+        false);
   }
 
   private static NodeId id(int value) {

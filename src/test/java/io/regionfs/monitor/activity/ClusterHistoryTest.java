@@ -34,7 +34,8 @@ class ClusterHistoryTest {
             false,
             false,
             "",
-            true);
+            true,
+            false);
     if (agesMillis.length == 0) {
       return new ClusterActivity.Host(node, null, "");
     }
