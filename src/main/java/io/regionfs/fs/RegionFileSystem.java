@@ -166,6 +166,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
         inode -> {
           Attributes made = metadata.create(inode);
           watch(inode, made);
+          replicateUnwritten(made);
           return made;
         });
   }
@@ -279,12 +280,16 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   public void completeFirstOpen(InodeId inode) {
     Attributes file = metadata.attributes(inode);
     if (file.type() == FileType.FILE && file.atHome() && file.size() == 0) {
-      try (Region region = regions.open(inode, file.layout(), true)) {
-        region.noEarlierThan(file.ctime());
-        if (file.layout().wanted() > 1) {
-          regions.keepCopies(inode, file.layout(), file.layout().wanted());
-        }
-      }
+      EmptyFiles.makeRegion(regions, file, file.layout().wanted());
+    } else if (file.size() == 0) {
+      replicateUnwritten(file);
+    }
+  }
+
+  /** Without backups, an empty file could not be written any more after the loss of its home. */
+  private void replicateUnwritten(Attributes file) {
+    if (file.type() == FileType.FILE && file.layout().wanted() > 1) {
+      EmptyFiles.makeRegion(regions, file, file.layout().wanted());
     }
   }
 
@@ -388,6 +393,14 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
         inode -> {
           var made = inodes.create(inode);
           watch(inode, made.attributes());
+          if (!inode.openForWrite()) {
+            try {
+              replicateUnwritten(made.attributes());
+            } catch (RuntimeException e) {
+              made.hold().close();
+              throw e;
+            }
+          }
           return new Created(
               made.attributes(), file(made.hold(), OpenFlags.of(flags), false, caller));
         });

@@ -83,11 +83,14 @@ final class ReplicasAttribute {
     tellHome(attributes, 1);
   }
 
-  /** The home of a file that nobody has written hears of it from the first writer. */
   private void tellHome(Attributes file, int wanted) {
-    boolean written = file.atHome() || file.size() > 0;
-    if (file.type() == FileType.FILE && written) {
+    if (file.type() != FileType.FILE) {
+      return;
+    }
+    if (file.atHome() || file.size() > 0 || file.layout().isReplicated()) {
       regions.keepCopies(file.inode(), file.layout(), wanted);
+    } else if (wanted > 1) {
+      EmptyFiles.makeRegion(regions, file, wanted);
     }
   }
 

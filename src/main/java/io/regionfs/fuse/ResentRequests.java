@@ -128,8 +128,11 @@ final class ResentRequests {
     try {
       switch (in.opcode()) {
         case Opcode.CREATE, Opcode.TMPFILE -> open(in, out, made);
-        case Opcode.MKNOD, Opcode.MKDIR, Opcode.SYMLINK ->
-            entries.send(out, fileSystem.attributes(made));
+        case Opcode.MKNOD -> {
+          fileSystem.completeFirstOpen(made);
+          entries.send(out, fileSystem.attributes(made));
+        }
+        case Opcode.MKDIR, Opcode.SYMLINK -> entries.send(out, fileSystem.attributes(made));
         case Opcode.LINK -> entries.send(out, fileSystem.attributes(in.inode(Link.INODE)));
         case Opcode.SETXATTR ->
             xattrs.setxattr(in, out, true); // some attributes need further steps
