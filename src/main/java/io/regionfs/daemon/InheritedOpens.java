@@ -5,6 +5,7 @@ import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.FileLock;
+import io.regionfs.proto.LockKind;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Resumed;
 import io.regionfs.proto.Resumption;
@@ -84,21 +85,39 @@ final class InheritedOpens {
                     lock -> lock.owner().inode(),
                     Collectors.mapping(
                         lock -> message(lock, membership.node()), Collectors.toSet())));
+    Map<Long, List<FileLock>> waits =
+        waits(membership.node()).stream().collect(Collectors.groupingBy(FileLock::getInode));
     Set<LockRecords.Owner> lost = new HashSet<>();
     Resumption.Builder kept = Resumption.newBuilder().setFirst(1);
     for (InodeId file :
         files().stream().sorted(Comparator.comparingLong(InodeId::value)).toList()) {
       kept.addFiles(file.value()).addAllLocks(locks.getOrDefault(file, Set.of()));
+      kept.addAllWaits(waits.getOrDefault(file.value(), List.of()));
       if (written.contains(file)) {
         kept.addWritten(file.value());
       }
-      if (kept.getFilesCount() + kept.getLocksCount() >= MOST_AT_ONCE) {
+      if (kept.getFilesCount() + kept.getLocksCount() + kept.getWaitsCount() >= MOST_AT_ONCE) {
         send(membership, kept.setLast(file.value()).build(), lost);
         kept.clear().setFirst(file.value() + 1);
       }
     }
     send(membership, kept.setLast(Long.MAX_VALUE).build(), lost);
     return lost;
+  }
+
+  /** The requests for locks that the kernel sends again. */
+  List<FileLock> waits(NodeId node) {
+    return records.locks().inheritedWaits().stream()
+        .map(
+            wait ->
+                message(wait, node).toBuilder()
+                    .setKind(
+                        wait.range().exclusive()
+                            ? LockKind.LOCK_KIND_EXCLUSIVE
+                            : LockKind.LOCK_KIND_SHARED)
+                    .build())
+        .distinct()
+        .toList();
   }
 
   private static FileLock message(LockRecords.Lock lock, NodeId node) {

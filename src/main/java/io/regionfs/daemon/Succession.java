@@ -16,6 +16,7 @@ import io.regionfs.meta.MetadataClient;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.ThisProcess;
+import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Resumption;
 import io.regionfs.restart.ConnectionHolder;
 import io.regionfs.restart.HolderNote;
@@ -68,6 +69,7 @@ final class Succession {
   private long silentSince;
 
   private Set<LockRecords.Owner> lostLocks = Set.of();
+  private List<FileLock> lockWaits = List.of();
 
   Succession(NodeOptions options, boolean planned, RunningMounts running) throws IOException {
     this.options = options;
@@ -195,6 +197,7 @@ final class Succession {
     InheritedOpens opens = new InheritedOpens(records());
     opens.resolveCommands(metadata);
     metadata.inheritOpens(opens.files());
+    lockWaits = opens.waits(membership.node());
     lostLocks = opens.reconcile(membership);
     if (!lostLocks.isEmpty()) {
       LOG.warn(
@@ -247,6 +250,9 @@ final class Succession {
         () -> {
           inherited.requests().dropInherited();
           metadata.inheritOpens(Set.of());
+          // The kernel does not send the request of a program that was killed meanwhile.
+          metadata.giveUpKeptPlaces(lockWaits);
+          inherited.locks().dropInheritedWaits();
         });
     return mount;
   }

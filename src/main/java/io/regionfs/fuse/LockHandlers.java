@@ -1,5 +1,8 @@
 package io.regionfs.fuse;
 
+import io.regionfs.fuse.protocol.RequestLayout.Handle;
+import io.regionfs.model.LockRanges;
+import io.regionfs.restart.LockRecords;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.LockRequest.Kind;
 import io.regionfs.fs.OpenFile;
@@ -34,6 +37,7 @@ final class LockHandlers {
 
   private final FileHandlers files;
   private final Interrupts interrupts;
+  private final LockRecords records;
   private final AtomicLong started = new AtomicLong();
   private final ThreadPoolExecutor waiters =
       new ThreadPoolExecutor(
@@ -45,7 +49,8 @@ final class LockHandlers {
           this::newThread);
 
   /** The caller closes {@code files}. */
-  LockHandlers(FileHandlers files, Interrupts interrupts) {
+  LockHandlers(FileHandlers files, Interrupts interrupts, LockRecords records) {
+    this.records = records;
     this.files = files;
     this.interrupts = interrupts;
   }
@@ -75,26 +80,44 @@ final class LockHandlers {
   void setlkw(Request in, Reply out) {
     OpenFile file = files.toLock(in);
     LockRequest wanted = request(in);
+    // A resent request may have a place in the queue, which only a request that waits takes over.
+    boolean mayHavePlace = in.isResent() && wanted.kind() != Kind.UNLOCK;
+    if (!mayHavePlace && tryLock(file, wanted)) {
+      out.send();
+    } else {
+      startWait(file, wanted, records.waiting(recordOf(in, wanted)), out);
+    }
+  }
+
+  private static boolean tryLock(OpenFile file, LockRequest wanted) {
     try {
       file.lock(wanted, false);
+      return true;
     } catch (FsException e) {
       if (e.errno() != Errno.EAGAIN) {
         throw e;
       }
-      startWait(file, wanted, out);
-      return;
+      return false;
     }
-    out.send();
   }
 
-  private void startWait(OpenFile file, LockRequest wanted, Reply out) {
+  private static LockRecords.Lock recordOf(Request in, LockRequest wanted) {
+    return new LockRecords.Lock(
+        in.int64(Handle.HANDLE),
+        new LockRecords.Owner(in.node(), wanted.owner(), wanted.flock()),
+        new LockRanges.Range(wanted.first(), wanted.last(), wanted.kind() == Kind.EXCLUSIVE),
+        wanted.pid());
+  }
+
+  private void startWait(OpenFile file, LockRequest wanted, Runnable ended, Reply out) {
     Reply reply = out.handOver();
-    LockWait wait = new LockWait(interrupts, file, wanted, reply);
+    LockWait wait = new LockWait(interrupts, file, wanted, ended, reply);
     interrupts.add(wait);
     try {
       waiters.execute(wait);
     } catch (RejectedExecutionException | OutOfMemoryError e) {
       interrupts.remove(wait);
+      ended.run();
       boolean unused = reply.error(Errno.ENOLCK);
       reply.close();
     }

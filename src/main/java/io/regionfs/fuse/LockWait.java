@@ -22,6 +22,7 @@ final class LockWait implements InterruptibleWait, Runnable {
   private final Interrupts interrupts;
   private final OpenFile file;
   private final LockRequest request;
+  private final Runnable ended;
   private final Reply reply;
 
   @GuardedBy("this")
@@ -33,9 +34,11 @@ final class LockWait implements InterruptibleWait, Runnable {
 
   /**
    * @param file the kernel keeps it open until the reply
+   * @param ended is run before the reply
    * @param reply this object closes it
    */
-  LockWait(Interrupts interrupts, OpenFile file, LockRequest request, Reply reply) {
+  LockWait(Interrupts interrupts, OpenFile file, LockRequest request, Runnable ended, Reply reply) {
+    this.ended = ended;
     this.interrupts = interrupts;
     this.file = file;
     this.request = request;
@@ -61,6 +64,7 @@ final class LockWait implements InterruptibleWait, Runnable {
       begin();
       Errno refusal = refusal();
       Errno interruption = end();
+      ended.run();
       if (refusal == Errno.EINTR && interruption != null) {
         refusal = interruption;
       }

@@ -195,6 +195,14 @@ final class LockCalls implements AutoCloseable {
     return reply != null && reply.getLock().getState() == LockState.LOCK_STATE_GRANTED;
   }
 
+  /** See {@link MetadataClient#giveUpKeptPlaces}. */
+  void giveUpKeptPlaces(List<FileLock> requests) {
+    for (FileLock request : requests) {
+      FileLock place = request.toBuilder().setRequest(Metadata.KEPT_PLACE).build();
+      var unused = sendUntilDone(Operation.newBuilder().setCancelLock(place));
+    }
+  }
+
   /** See {@link Metadata#unlock}. */
   void unlock(InodeId inode, Lock lock) {
     end(new Holder(inode, lock.owner(), lock.flock()), unlocking(inode, lock));

@@ -1,6 +1,5 @@
 package io.regionfs.meta;
 
-import java.time.Duration;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Exporter;
@@ -10,6 +9,7 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;
@@ -33,6 +33,9 @@ public interface Metadata extends AutoCloseable {
    * is not in the file's group.
    */
   int ACL_KILL_SETGID = 0x100;
+
+  /** The number of a lock request of an earlier process that has not been made again yet. */
+  long KEPT_PLACE = Long.MAX_VALUE;
 
   /** For how long a node uses its list of {@link #recentNodes}. */
   Duration RECENT_NODES = Duration.ofSeconds(1);

@@ -476,6 +476,11 @@ public final class MetadataClient implements Metadata {
     return calls.outcomeOf(client, sequence);
   }
 
+  /** Gives up the places that these lock requests of an earlier process still have. */
+  public void giveUpKeptPlaces(List<FileLock> requests) {
+    locks.giveUpKeptPlaces(requests);
+  }
+
   /** Sets the node that this client speaks for. */
   void speakFor(NodeId node) {
     commands.speakFor(node);

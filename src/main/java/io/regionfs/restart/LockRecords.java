@@ -15,7 +15,8 @@ import java.util.TreeMap;
  * The locks of this host's programs. A range is recorded after the metadata service has granted it,
  * and its record is removed before the service hears of its release. So a recorded range that the
  * service does not have was lost, and any other range there belongs to a request that the kernel
- * sends again. Safe for use by many threads.
+ * sends again. Requests that wait are recorded too, so that they keep their places. Safe for use by
+ * many threads.
  */
 public final class LockRecords {
   private static final int FLOCK = 1;
@@ -23,6 +24,7 @@ public final class LockRecords {
 
   private final RecordTable table;
   private final List<Integer> inherited;
+  private final List<Integer> inheritedWaits;
 
   @GuardedBy("this")
   private final Map<Owner, Held> held = new HashMap<>();
@@ -48,6 +50,7 @@ public final class LockRecords {
   LockRecords(RecordTable table) {
     this.table = table;
     this.inherited = table.all(Kind.LOCK);
+    this.inheritedWaits = table.all(Kind.LOCK_WAIT);
   }
 
   /**
@@ -67,10 +70,10 @@ public final class LockRecords {
         (int) table.get(slot, 6));
   }
 
-  private int write(Lock lock) {
+  private int write(Kind kind, Lock lock) {
     long flags = (lock.owner.flock ? FLOCK : 0) | (lock.range.exclusive() ? EXCLUSIVE : 0);
     return table.add(
-        Kind.LOCK,
+        kind,
         lock.handle,
         lock.owner.inode.value(),
         lock.owner.number,
@@ -84,6 +87,23 @@ public final class LockRecords {
   public synchronized void dropInherited() {
     inherited.forEach(table::remove);
     inherited.clear();
+  }
+
+  /** The requests for which an earlier process was waiting. */
+  public synchronized List<Lock> inheritedWaits() {
+    return inheritedWaits.stream().map(this::read).toList();
+  }
+
+  /** The kernel has sent the inherited requests again, or never will. */
+  public synchronized void dropInheritedWaits() {
+    inheritedWaits.forEach(table::remove);
+    inheritedWaits.clear();
+  }
+
+  /** A request begins to wait. Returns what removes its record. */
+  public Runnable waiting(Lock request) {
+    int slot = write(Kind.LOCK_WAIT, request);
+    return () -> table.remove(slot);
   }
 
   public synchronized void taken(Lock lock) {
@@ -126,7 +146,7 @@ public final class LockRecords {
       for (long handle : own.handles) {
         Lock lock = new Lock(handle, owner, range, own.pid);
         Integer slot = outdated.remove(lock);
-        records.put(lock, slot != null ? slot : write(lock));
+        records.put(lock, slot != null ? slot : write(Kind.LOCK, lock));
       }
       slots.put(range.first(), records);
     }

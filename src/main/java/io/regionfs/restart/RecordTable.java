@@ -51,7 +51,8 @@ final class RecordTable implements AutoCloseable {
     BACKING(3),
     LOCK(4),
     REQUEST(5),
-    APPEND(6);
+    APPEND(6),
+    LOCK_WAIT(7);
 
     private final int number;
 

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Metadata;
 import io.regionfs.model.LockRanges;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.LockKind;
@@ -144,6 +145,23 @@ final class InodeLocks {
       }
     }
     return null;
+  }
+
+  /** The place that is kept for this request of an earlier process, or null. */
+  @Nullable FileLock keptPlace(FileLock request) {
+    for (FileLock wait : waiting) {
+      if (wait.getRequest() == Metadata.KEPT_PLACE && asksTheSame(wait, request)) {
+        return wait;
+      }
+    }
+    return null;
+  }
+
+  static boolean asksTheSame(FileLock one, FileLock other) {
+    return LockOwner.of(one).equals(LockOwner.of(other))
+        && one.getKind() == other.getKind()
+        && one.getFirst() == other.getFirst()
+        && one.getLast() == other.getLast();
   }
 
   /** The owners at this node that hold locks or wait for them. */

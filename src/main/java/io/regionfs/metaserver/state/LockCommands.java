@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.EndLocks;
 import io.regionfs.proto.FileLock;
@@ -25,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>Exception: it goes first if the owner of the earlier request waits for its own owner,
  *       directly or through others. Otherwise both would wait forever.
  *   <li>A request that may not wait is denied where another one would wait.
+ *   <li>When another process takes over a node, each request keeps its place until that process
+ *       repeats or cancels it. It is not granted meanwhile, because nobody may want it any more.
  * </ul>
  */
 public final class LockCommands {
@@ -123,6 +126,11 @@ public final class LockCommands {
     if (lock.getRequest() != 0 && locks.waiting(owner, lock.getRequest()) != null) {
       return WAITING;
     }
+    FileLock place = lock.getRequest() == 0 ? null : locks.keptPlace(lock);
+    if (place != null) {
+      change(inode, opens, locks, () -> replace(locks, place, lock));
+      return locks.waiting(owner, lock.getRequest()) == null ? GRANTED : WAITING;
+    }
     if (locks.covers(lock)) {
       return GRANTED;
     }
@@ -162,6 +170,12 @@ public final class LockCommands {
     waitForGraph.added(locks, lock);
   }
 
+  private void replace(InodeLocks locks, FileLock wait, FileLock next) {
+    locks.waiting().set(locks.waiting().indexOf(wait), next);
+    waitForGraph.removed(wait);
+    waitForGraph.added(locks, next);
+  }
+
   /**
    * Whether no earlier request conflicts, apart from those whose owner waits for the owner of this
    * one.
@@ -195,7 +209,9 @@ public final class LockCommands {
     Iterator<FileLock> turns = locks.waiting().iterator();
     while (turns.hasNext()) {
       FileLock next = turns.next();
-      if (locks.conflicting(next) == null && isItsTurn(locks, next)) {
+      if (next.getRequest() != Metadata.KEPT_PLACE
+          && locks.conflicting(next) == null
+          && isItsTurn(locks, next)) {
         turns.remove();
         waitForGraph.removed(next);
         locks.hold(next);
@@ -217,7 +233,11 @@ public final class LockCommands {
     if (inode == null || opens == null || locks == null) {
       return DENIED;
     }
-    FileLock wait = locks.waiting(LockOwner.of(lock), lock.getRequest());
+    FileLock numbered =
+        lock.getRequest() == Metadata.KEPT_PLACE
+            ? null
+            : locks.waiting(LockOwner.of(lock), lock.getRequest());
+    FileLock wait = numbered != null ? numbered : locks.keptPlace(lock);
     if (wait == null) {
       return locks.covers(lock) ? GRANTED : DENIED;
     }
@@ -303,9 +323,10 @@ public final class LockCommands {
    * Withdraws the requests of a node's owners in an inode, and releases what they hold beyond these
    * ranges. An owner that does not hold all of its ranges loses the others, too.
    *
+   * @param repeated the requests that keep their places
    * @return the ranges that are still held
    */
-  List<FileLock> keepOnly(Inode inode, int node, List<FileLock> kept) {
+  List<FileLock> keepOnly(Inode inode, int node, List<FileLock> kept, List<FileLock> repeated) {
     Opens opens = inode.opens;
     InodeLocks locks = opens == null ? null : opens.locks();
     List<LockOwner> owners = locks == null ? List.of() : locks.ownersOf(node);
@@ -318,15 +339,45 @@ public final class LockCommands {
         opens,
         locks,
         () -> {
+          List<FileLock> granted =
+              repeated.stream()
+                  .filter(lock -> lock.getNode() == node && locks.covers(lock))
+                  .toList();
           for (LockOwner owner : owners) {
-            waits(locks, owner).forEach(wait -> withdraw(locks, wait));
+            waits(locks, owner).forEach(wait -> keepPlace(locks, wait, repeated));
             List<FileLock> own =
                 kept.stream().filter(lock -> LockOwner.of(lock).equals(owner)).toList();
             if (locks.keepOnly(owner, own)) {
               held.addAll(own);
             }
           }
+          granted.forEach(request -> keepFirstPlace(locks, request));
         });
     return held;
+  }
+
+  private void keepPlace(InodeLocks locks, FileLock wait, List<FileLock> repeated) {
+    if (repeated.stream().noneMatch(request -> InodeLocks.asksTheSame(request, wait))) {
+      withdraw(locks, wait);
+    } else if (wait.getRequest() != Metadata.KEPT_PLACE) {
+      if (locks.keptPlace(wait) == null) {
+        replace(locks, wait, asPlace(wait));
+      } else {
+        withdraw(locks, wait); // of several threads that ask the same, the first has the place
+      }
+    }
+  }
+
+  /** For a request that was granted while no process could tell its program. */
+  private void keepFirstPlace(InodeLocks locks, FileLock request) {
+    if (!locks.covers(request) && locks.keptPlace(request) == null) {
+      FileLock place = asPlace(request);
+      locks.waiting().add(0, place);
+      waitForGraph.added(locks, place);
+    }
+  }
+
+  private static FileLock asPlace(FileLock request) {
+    return request.toBuilder().setRequest(Metadata.KEPT_PLACE).build();
   }
 }

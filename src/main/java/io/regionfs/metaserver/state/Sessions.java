@@ -210,6 +210,8 @@ final class Sessions {
     Set<Long> written = new HashSet<>(kept.getWrittenList());
     Map<Long, List<FileLock>> locked =
         kept.getLocksList().stream().collect(Collectors.groupingBy(FileLock::getInode));
+    Map<Long, List<FileLock>> waits =
+        kept.getWaitsList().stream().collect(Collectors.groupingBy(FileLock::getInode));
     Set<FileLock> held = new HashSet<>();
     for (long id :
         member.opens().filter(id -> id >= kept.getFirst() && id <= kept.getLast()).toList()) {
@@ -225,7 +227,9 @@ final class Sessions {
         inodes.touch(inode);
         inode.opens.closeWrite(node);
       }
-      held.addAll(locks.keepOnly(inode, node, locked.getOrDefault(id, List.of())));
+      held.addAll(
+          locks.keepOnly(
+              inode, node, locked.getOrDefault(id, List.of()), waits.getOrDefault(id, List.of())));
     }
     Resumed.Builder resumed = Resumed.newBuilder();
     IntStream.range(0, kept.getLocksCount())

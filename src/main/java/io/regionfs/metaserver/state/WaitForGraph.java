@@ -30,10 +30,7 @@ final class WaitForGraph {
     waits.computeIfPresent(
         LockOwner.of(request),
         (owner, list) -> {
-          list.removeIf(
-              wait ->
-                  wait.request.getRequest() == request.getRequest()
-                      && wait.request.getInode() == request.getInode());
+          list.removeIf(wait -> wait.request.equals(request));
           return list.isEmpty() ? null : list;
         });
   }

@@ -10,11 +10,16 @@ import static io.regionfs.proto.LockState.LOCK_STATE_GRANTED;
 import static io.regionfs.proto.LockState.LOCK_STATE_WAITING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
+import io.regionfs.proto.AddNode;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.LockKind;
 import io.regionfs.proto.LockState;
+import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.Resumption;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
 /** Locks between the owners of three nodes. */
@@ -82,6 +87,60 @@ class LocksTest {
         .isEqualTo(LOCK_STATE_WAITING);
     assertThat(locks.granted()).containsExactly(5L);
     locks.end(file, 1, 1, true);
+    assertThat(locks.granted()).containsExactly(6L);
+  }
+
+  /** Another process takes over node 2, whose owner 1 was waiting for these bytes. */
+  private FileLock.Builder restartWhileWaiting() {
+    FileLock.Builder wait = LockTable.message(file, 2, 1, LOCK_KIND_EXCLUSIVE, 0, 9);
+    Resumption.Builder kept =
+        Resumption.newBuilder().addFiles(file).setFirst(1).setLast(END).addWaits(wait);
+    AddNode identity = Objects.requireNonNull(tree.namespace.nodes().find(2)).identity();
+    Reply joined =
+        tree.run(Operation.newBuilder().setAddNode(identity.toBuilder().setResumption(kept)));
+    assertThat(joined.getJoined().hasResumed()).isTrue();
+    return wait;
+  }
+
+  private void queueTwoAndThree() {
+    lock(1, LOCK_KIND_EXCLUSIVE, 0, 9, 0);
+    lock(2, LOCK_KIND_EXCLUSIVE, 0, 9, 5);
+    lock(3, LOCK_KIND_EXCLUSIVE, 0, 9, 6);
+  }
+
+  @Test
+  void aRequestKeepsItsPlaceAcrossRestarts() {
+    queueTwoAndThree();
+    restartWhileWaiting();
+    restartWhileWaiting();
+
+    assertThat(lock(2, LOCK_KIND_EXCLUSIVE, 0, 9, 1)).isEqualTo(LOCK_STATE_WAITING);
+    lock(1, LOCK_KIND_UNLOCK, 0, 9, 0);
+
+    assertThat(locks.granted()).containsExactly(1L);
+    assertThat(total()).isEqualTo(2);
+  }
+
+  @Test
+  void aRequestThatWasGrantedDuringARestartIsStillTheFirst() {
+    queueTwoAndThree();
+    lock(1, LOCK_KIND_UNLOCK, 0, 9, 0);
+
+    restartWhileWaiting();
+
+    assertThat(locks.granted()).isEmpty();
+    assertThat(lock(2, LOCK_KIND_EXCLUSIVE, 0, 9, 1)).isEqualTo(LOCK_STATE_GRANTED);
+  }
+
+  @Test
+  void aKeptPlaceThatNobodyTakesGetsNoLock() {
+    queueTwoAndThree();
+    FileLock.Builder wait = restartWhileWaiting();
+    lock(1, LOCK_KIND_UNLOCK, 0, 9, 0);
+    assertThat(locks.granted()).isEmpty();
+
+    assertThat(locks.cancel(wait.setRequest(Metadata.KEPT_PLACE))).isEqualTo(LOCK_STATE_DENIED);
+
     assertThat(locks.granted()).containsExactly(6L);
   }
 
