@@ -86,6 +86,10 @@ final class FileLocks {
     }
   }
 
+  boolean holdsAny() {
+    return !state.equals(HeldLocks.State.NONE);
+  }
+
   Set<Holder> holders() {
     return holders;
   }

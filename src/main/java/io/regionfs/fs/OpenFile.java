@@ -40,6 +40,11 @@ public interface OpenFile extends AutoCloseable {
     throw new FsException(Errno.EOPNOTSUPP, "no copies");
   }
 
+  /** Whether locks are held that were taken through this file. */
+  default boolean hasLocks() {
+    return false;
+  }
+
   /**
    * Removes set-id bits and capabilities from the file, so that no program gets privileges from its
    * new bytes. To be called before a {@link #write} or {@link #allocate} that a program asked for.

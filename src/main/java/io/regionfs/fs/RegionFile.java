@@ -277,6 +277,11 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
+  public boolean hasLocks() {
+    return locks.holdsAny();
+  }
+
+  @Override
   public void flush(long lockOwner) {
     hold.flushed();
     locks.flush(lockOwner);

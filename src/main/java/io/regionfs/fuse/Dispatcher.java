@@ -219,8 +219,8 @@ final class Dispatcher implements AutoCloseable {
       case Opcode.CREATE ->
           creates.create(in, () -> newFiles.create(in, out, retries.mayRestart(in.thread())));
       case Opcode.TMPFILE -> newFiles.tmpfile(in, out);
-      case Opcode.RELEASE -> files.release(in, out);
-      case Opcode.FLUSH -> files.flush(in, out);
+      case Opcode.RELEASE -> locks.release(in, out);
+      case Opcode.FLUSH -> locks.flush(in, out);
       case Opcode.FSYNC -> files.fsync(in, out);
       case Opcode.FALLOCATE -> files.fallocate(in, out);
       case Opcode.LSEEK -> files.lseek(in, out);

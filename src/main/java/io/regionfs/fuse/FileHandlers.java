@@ -14,7 +14,6 @@ import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.CopyFileRange;
 import io.regionfs.fuse.protocol.RequestLayout.Create;
 import io.regionfs.fuse.protocol.RequestLayout.Fallocate;
-import io.regionfs.fuse.protocol.RequestLayout.Flush;
 import io.regionfs.fuse.protocol.RequestLayout.Fsync;
 import io.regionfs.fuse.protocol.RequestLayout.GetAttr;
 import io.regionfs.fuse.protocol.RequestLayout.Handle;
@@ -361,11 +360,6 @@ final class FileHandlers implements AutoCloseable {
     if (offset > Long.MAX_VALUE - length) {
       throw new FsException(Errno.EFBIG, "range ends beyond 2^63");
     }
-  }
-
-  void flush(Request in, Reply out) {
-    file(in).flush(in.int64(Flush.LOCK_OWNER));
-    out.send();
   }
 
   void fsync(Request in, Reply out) {

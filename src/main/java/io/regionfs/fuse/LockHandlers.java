@@ -1,25 +1,30 @@
 package io.regionfs.fuse;
 
-import io.regionfs.fuse.protocol.RequestLayout.Handle;
-import io.regionfs.model.LockRanges;
-import io.regionfs.restart.LockRecords;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.LockRequest.Kind;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout;
 import io.regionfs.fuse.protocol.Request;
+import io.regionfs.fuse.protocol.RequestLayout.Flush;
+import io.regionfs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fuse.protocol.RequestLayout.Lock;
 import io.regionfs.fuse.transport.Interrupts;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.LockRanges;
+import io.regionfs.restart.LockRecords;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * Handles requests about locks. A request that has to wait for a lock gets a thread of its own
@@ -38,6 +43,7 @@ final class LockHandlers {
   private final FileHandlers files;
   private final Interrupts interrupts;
   private final LockRecords records;
+  private final ClosingFiles closing = new ClosingFiles(ClosingFiles.GRACE);
   private final AtomicLong started = new AtomicLong();
   private final ThreadPoolExecutor waiters =
       new ThreadPoolExecutor(
@@ -62,7 +68,10 @@ final class LockHandlers {
   /** F_GETLK: answers with a lock that conflicts with the given one, if there is any. */
   void getlk(Request in, Reply out) {
     LockRequest asked = request(in);
-    LockRequest found = files.file(in).conflicting(asked);
+    OpenFile file = files.file(in);
+    LockRequest found =
+        ask(in, () -> Optional.ofNullable(file.conflicting(asked)), Optional::isPresent)
+            .orElse(null);
     LockRequest told = found == null ? asked : found;
     out.int64(ReplyLayout.Lock.FIRST, told.first());
     out.int64(ReplyLayout.Lock.LAST, told.last());
@@ -72,8 +81,43 @@ final class LockHandlers {
   }
 
   void setlk(Request in, Reply out) {
-    files.toLock(in).lock(request(in), false);
+    OpenFile file = files.toLock(in);
+    LockRequest wanted = request(in);
+    if (!ask(in, () -> tryLock(file, wanted), granted -> !granted)) {
+      throw new FsException(Errno.EAGAIN, "another's lock stands against it");
+    }
     out.send();
+  }
+
+  private <T> T ask(Request in, Supplier<T> question, Predicate<T> isConflict) {
+    return closing.ask(in.node(), in.int64(Handle.HANDLE), question, isConflict);
+  }
+
+  /** FLUSH, which ends the POSIX locks of one owner. */
+  void flush(Request in, Reply out) {
+    OpenFile file = files.file(in);
+    try {
+      file.flush(in.int64(Flush.LOCK_OWNER));
+    } finally {
+      if (file.hasLocks()) {
+        closing.onFlush(in.node(), in.int64(Handle.HANDLE));
+      }
+    }
+    out.send();
+  }
+
+  /** RELEASE, which ends all other locks of an open file. */
+  void release(Request in, Reply out) {
+    InodeId inode = in.node();
+    long handle = in.int64(Handle.HANDLE);
+    if (files.file(in).hasLocks()) {
+      closing.onRelease(inode, handle);
+    }
+    try {
+      files.release(in, out);
+    } finally {
+      closing.onReleased(inode, handle);
+    }
   }
 
   /** As {@link #setlk}, but waits until the lock is free. */
