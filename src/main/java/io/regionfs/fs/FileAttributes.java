@@ -9,6 +9,7 @@ import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.AttributeChange.TimeChange;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
@@ -99,13 +100,17 @@ final class FileAttributes {
    * chmod, chown, utimens and truncate. The size is changed first, because this changes times.
    * EISDIR for the size of a directory, EINVAL for the size of another inode that is not a file.
    */
-  Attributes change(InodeId inode, AttributeChange change) {
+  Attributes change(InodeId inode, AttributeChange asked, Caller caller) {
+    // Root's chown is frequent, and root keeps a set-group-id bit that gives no privilege.
+    boolean dependsOnGroup = asked.kill() == Kill.ALL && caller.uid() != 0;
     Attributes now = null;
-    if (change.size() != null || change.mtime() != null) {
+    AttributeChange change = asked;
+    if (asked.size() != null || asked.mtime() != null || dependsOnGroup) {
       now = metadata.attributes(inode);
+      change = asked.killing(PrivilegeRemoval.by(caller, asked.kill(), now));
     }
     if (now != null && change.size() != null) {
-      resize(now, change.size(), change.kill());
+      resize(now, change.size(), change.kill(), caller);
     }
     AttributeChange rest = withoutNeedlessKill(inode, withoutSize(change, now));
     if (change.atime() != null) {
@@ -116,7 +121,7 @@ final class FileAttributes {
     return merged(changed);
   }
 
-  private void resize(Attributes file, long size, Kill kill) {
+  private void resize(Attributes file, long size, Kill kill, Caller caller) {
     if (file.type() != FileType.FILE) {
       throw new FsException(
           file.type() == FileType.DIRECTORY ? Errno.EISDIR : Errno.EINVAL,
@@ -124,7 +129,7 @@ final class FileAttributes {
     }
     OffsetChecks.checkSize(size);
     try (var hold = inodes.open(file.inode(), true)) {
-      hold.inode().privileges().kill(kill);
+      hold.inode().privileges().kill(kill, caller);
       hold.inode().region().truncate(size);
     }
   }

@@ -49,7 +49,12 @@ public interface FileSystem {
   }
 
   /** chmod, chown, utimens and truncate in one step, as in FUSE_SETATTR. */
-  Attributes setAttributes(InodeId inode, AttributeChange change);
+  Attributes setAttributes(InodeId inode, AttributeChange change, Caller caller);
+
+  /** The same for root. */
+  default Attributes setAttributes(InodeId inode, AttributeChange change) {
+    return setAttributes(inode, change, new Caller(0, 0, 0));
+  }
 
   byte[] readLink(InodeId symlink);
 

@@ -4,6 +4,7 @@ import io.regionfs.data.BackingFile;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.AttributeChange.Kill;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -49,7 +50,7 @@ public interface OpenFile extends AutoCloseable {
    * Removes set-id bits and capabilities from the file, so that no program gets privileges from its
    * new bytes. To be called before a {@link #write} or {@link #allocate} that a program asked for.
    */
-  default void kill(Kill privileges) {}
+  default void kill(Kill privileges, Caller caller) {}
 
   /**
    * Fills pages of the kernel's cache, for a mapping. As {@link #read}, but keeps a copy of the

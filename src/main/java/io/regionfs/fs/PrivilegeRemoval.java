@@ -4,7 +4,10 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Caller;
+import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Removes set-user-id and set-group-id bits and capabilities from one file that this node writes. A
@@ -17,22 +20,16 @@ import io.regionfs.model.InodeId;
  * lock.
  */
 final class PrivilegeRemoval {
-  private enum Known {
-    UNKNOWN,
-    NONE,
-    SET_ID,
-
-    /** With or without a set-id bit. */
-    CAPABILITY
-  }
-
-  private record State(long time, Known known) {}
+  /**
+   * @param file null: not known
+   */
+  private record State(long time, @Nullable Attributes file) {}
 
   private final InodeId id;
   private final Metadata metadata;
 
   /** Replaced under the monitor, but read without it. */
-  private volatile State state = new State(0, Known.UNKNOWN);
+  private volatile State state = new State(0, null);
 
   PrivilegeRemoval(InodeId id, Metadata metadata) {
     this.id = id;
@@ -49,13 +46,13 @@ final class PrivilegeRemoval {
    */
   synchronized void learn(long asked, Attributes answer) {
     if (state.time == asked) {
-      state = new State(asked, known(answer));
+      state = new State(asked, answer);
     }
   }
 
   /** The file may have got privileges, or may get some from now on without this node being told. */
   synchronized void forget() {
-    state = new State(state.time + 1, Known.UNKNOWN);
+    state = new State(state.time + 1, null);
   }
 
   /**
@@ -63,43 +60,36 @@ final class PrivilegeRemoval {
    * file.
    */
   boolean hasNoCapability() {
-    Known known = state.known;
-    return known == Known.NONE || known == Known.SET_ID;
+    Attributes file = state.file;
+    return file != null && !file.capability();
   }
 
-  /** Removes these privileges if the file has any of them. */
-  void kill(Kill kill) {
+  /** Removes those of these privileges that the file has, and loses when the caller changes it. */
+  void kill(Kill kill, Caller caller) {
     State now = state;
-    if (now.known != Known.NONE) {
-      kill(now, kill);
+    Attributes file = now.file;
+    if (file == null) {
+      file = metadata.attributes(id);
+      learn(now.time, file);
+    }
+    if (has(file, Kill.ALL_BY_STRANGER)) {
+      Kill lost = by(caller, kill, file);
+      if (has(file, lost)) {
+        learn(now.time, metadata.setAttributes(id, AttributeChange.of(lost)));
+      }
     }
   }
 
-  private void kill(State now, Kill kill) {
-    Known known = now.known;
-    if (known == Known.UNKNOWN) {
-      Attributes answer = metadata.attributes(id);
-      learn(now.time, answer);
-      known = known(answer);
-    }
-    if (known == Known.CAPABILITY || (known == Known.SET_ID && kill == Kill.ALL)) {
-      learn(now.time, metadata.setAttributes(id, AttributeChange.of(kill)));
-    }
+  /** As {@link Kill#by}. */
+  static Kill by(Caller caller, Kill kill, Attributes file) {
+    return caller.gid() == file.gid()
+        ? kill
+        : kill.by(new RequestingProgram(caller)::complete, file);
   }
 
   /** Whether the file has any of these privileges. */
   static boolean has(Attributes file, Kill kill) {
-    return switch (known(file)) {
-      case CAPABILITY -> kill != Kill.NOTHING;
-      case SET_ID -> kill == Kill.ALL;
-      case NONE, UNKNOWN -> false;
-    };
-  }
-
-  private static Known known(Attributes file) {
-    if (file.capability()) {
-      return Known.CAPABILITY;
-    }
-    return file.setsId() ? Known.SET_ID : Known.NONE;
+    return (file.capability() && kill != Kill.NOTHING)
+        || (file.type() == FileType.FILE && kill.applyTo(file.mode()) != file.mode());
   }
 }

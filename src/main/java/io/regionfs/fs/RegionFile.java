@@ -7,6 +7,7 @@ import io.regionfs.data.Region;
 import io.regionfs.data.RegionCopy;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.AttributeChange.Kill;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -177,10 +178,10 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
-  public void kill(Kill privileges) {
+  public void kill(Kill privileges, Caller caller) {
     if (flags.write()) {
       try {
-        hold.inode().privileges().kill(privileges);
+        hold.inode().privileges().kill(privileges, caller);
       } catch (FsException e) {
         throw hold.inode().orStale(e);
       }

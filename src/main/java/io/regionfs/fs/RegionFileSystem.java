@@ -2,7 +2,6 @@ package io.regionfs.fs;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
-import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.pages.InodePages;
@@ -142,13 +141,13 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @Override
-  public Attributes setAttributes(InodeId inode, AttributeChange change) {
+  public Attributes setAttributes(InodeId inode, AttributeChange change, Caller caller) {
     try {
-      return directories.told(attributes.change(inode, change));
+      return directories.told(attributes.change(inode, change, caller));
     } catch (FsException e) {
       return directories.change(inode, change, inodes.orStale(inode, e));
     } finally {
-      if (change.mode() != null) {
+      if (change.mode() != null || change.gid() != null) {
         inodes.recalled(inode); // may have got privileges
       }
     }
@@ -247,7 +246,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     OpenFile file = open(inode, wanted, caller);
     if (wanted.truncate()) {
       try {
-        truncate(inode, wanted);
+        truncate(inode, wanted, caller);
       } catch (RuntimeException e) {
         file.close();
         throw e;
@@ -369,9 +368,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   /** Truncates in a write session of its own, because O_TRUNC also works with a read-only open. */
-  private void truncate(InodeId inode, OpenFlags flags) {
+  private void truncate(InodeId inode, OpenFlags flags, Caller caller) {
     try (var hold = inodes.open(inode, true)) {
-      hold.inode().privileges().kill(flags.kill());
+      hold.inode().privileges().kill(flags.kill(), caller);
       hold.inode().region().truncate(0);
     }
   }

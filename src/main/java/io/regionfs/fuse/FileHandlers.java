@@ -335,7 +335,7 @@ final class FileHandlers implements AutoCloseable {
     opened.beforeDirect(offset, reach);
     try {
       boolean killsSetId = (in.int32(Write.WRITE_FLAGS) & Write.KILL_SET_ID) != 0;
-      file.kill(killsSetId ? Kill.ALL : Kill.CAPABILITY);
+      file.kill(killsSetId ? Kill.ALL : Kill.CAPABILITY, in.caller());
       file.write(offset, in.buffer(), in.inBuffer(Write.DATA), length, append);
       written = true;
       if (wentThroughPages(opened, in.int32(Write.WRITE_FLAGS))) {
@@ -437,7 +437,7 @@ final class FileHandlers implements AutoCloseable {
     // Hardly any other user has it, so only root's capabilities are read.
     boolean keepsSetId =
         caller.uid() == 0 && Capabilities.ofThread(caller.pid()).has(Capabilities.FSETID);
-    written.kill(keepsSetId ? Kill.CAPABILITY : Kill.ALL);
+    written.kill(keepsSetId ? Kill.CAPABILITY : Kill.ALL, caller);
   }
 
   void lseek(Request in, Reply out) {

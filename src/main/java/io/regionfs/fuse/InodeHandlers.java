@@ -99,10 +99,11 @@ final class InodeHandlers {
 
   private Attributes set(Request in, @Nullable OpenFile truncated) {
     if (truncated == null) {
-      return fileSystem.setAttributes(in.node(), change(in));
+      return fileSystem.setAttributes(in.node(), change(in), in.caller());
     }
     Attributes[] changed = new Attributes[1];
-    truncated.changeUnderLocks(() -> changed[0] = fileSystem.setAttributes(in.node(), change(in)));
+    truncated.changeUnderLocks(
+        () -> changed[0] = fileSystem.setAttributes(in.node(), change(in), in.caller()));
     return changed[0];
   }
 

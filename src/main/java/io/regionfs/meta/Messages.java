@@ -234,7 +234,8 @@ public final class Messages {
       }
     }
     return set.setKillCapability(change.kill() != AttributeChange.Kill.NOTHING)
-        .setKillModeBits(change.kill() == AttributeChange.Kill.ALL)
+        .setKillModeBits(change.kill().compareTo(AttributeChange.Kill.ALL) >= 0)
+        .setKillSetGroupId(change.kill() == AttributeChange.Kill.ALL_BY_STRANGER)
         .build();
   }
 
@@ -316,7 +317,8 @@ public final class Messages {
                         entry.getCookie()))
             .toList(),
         message.getLast(),
-        new InodeId(message.getParent()), message.getNextCookie() == 0 ? Long.MAX_VALUE : message.getNextCookie());
+        new InodeId(message.getParent()),
+        message.getNextCookie() == 0 ? Long.MAX_VALUE : message.getNextCookie());
   }
 
   static ClusterNode node(NodeInfo message) {
@@ -333,7 +335,8 @@ public final class Messages {
         message.getReadOnly(),
         message.getProgram(),
         message.getVersion(),
-        message.getKnowsLayouts(), message.getDrained());
+        message.getKnowsLayouts(),
+        message.getDrained());
   }
 
   /** As {@code IP:PORT}. */

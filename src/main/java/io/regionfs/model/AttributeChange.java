@@ -1,6 +1,7 @@
 package io.regionfs.model;
 
 import java.time.Instant;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,8 +42,12 @@ public record AttributeChange(
     return new AttributeChange(mode, uid, gid, null, atime, mtime, kill);
   }
 
+  public AttributeChange killing(Kill other) {
+    return new AttributeChange(mode, uid, gid, size, atime, mtime, other);
+  }
+
   /** The mode of a file without the bits that let a program run as its owner or group. */
-  public static int withoutSetId(int mode) {
+  private static int withoutSetId(int mode) {
     return mode & ~SET_USER_ID & ((mode & GROUP_MAY_EXECUTE) == 0 ? ~0 : ~SET_GROUP_ID);
   }
 
@@ -56,7 +61,37 @@ public record AttributeChange(
     CAPABILITY,
 
     /** The set-user-id bit too, and the set-group-id bit of a file that its group may execute. */
-    ALL
+    ALL,
+
+    /** The set-group-id bit in any case: what {@link #ALL} means for somebody outside the group. */
+    ALL_BY_STRANGER;
+
+    /**
+     * What this removes from a file when somebody changes it. Source: setattr_should_drop_sgid in
+     * fs/attr.c.
+     *
+     * @param who is asked only if it matters; null: not known
+     */
+    public Kill by(Supplier<@Nullable Credentials> who, Attributes file) {
+      if (this != ALL || (withoutSetId(file.mode()) & SET_GROUP_ID) == 0) {
+        return this;
+      }
+      Credentials known = who.get();
+      boolean keeps =
+          known != null
+              && (known.isIn(file.gid())
+                  || known.hasOver(Credentials.FSETID, file.uid(), file.gid()));
+      return keeps ? ALL : ALL_BY_STRANGER;
+    }
+
+    /** The mode of a file afterwards. */
+    public int applyTo(int mode) {
+      return switch (this) {
+        case NOTHING, CAPABILITY -> mode;
+        case ALL -> withoutSetId(mode);
+        case ALL_BY_STRANGER -> mode & ~(SET_USER_ID | SET_GROUP_ID);
+      };
+    }
   }
 
   /** Whether this only sets both times to the present, for which the owner is not needed. */

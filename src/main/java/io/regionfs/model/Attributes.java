@@ -88,11 +88,6 @@ public record Attributes(
     return layout.roleOf(node) == ReplicaSet.Role.PRIMARY;
   }
 
-  /** Whether a program from this file runs as the file's owner or group. */
-  public boolean setsId() {
-    return type == FileType.FILE && AttributeChange.withoutSetId(mode) != mode;
-  }
-
   public Attributes withAtime(Instant time) {
     return new Attributes(
         inode,

@@ -24,6 +24,7 @@ public record Credentials(
   static final int DAC_OVERRIDE = 1;
   static final int DAC_READ_SEARCH = 2;
   static final int FOWNER = 3;
+  static final int FSETID = 4;
   static final int SYS_ADMIN = 21;
   static final int MKNOD = 27;
   static final int SETFCAP = 31;

@@ -199,7 +199,11 @@ final class ClusterFiles {
         null,
         () ->
             requests.doAt(
-                path, follow, place -> fileSystem.setAttributes(place.existing().inode(), change)));
+                path,
+                follow,
+                place ->
+                    fileSystem.setAttributes(
+                        place.existing().inode(), change, requests.identity().caller())));
   }
 
   FileSystem.StatFs space(ClusterPath path) throws IOException {

@@ -4,6 +4,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -23,6 +24,7 @@ final class FileBytes {
   private final InodeId inode;
   private final OpenMode mode;
   private final Kill killed;
+  private final Caller caller;
   private final ChannelUse use;
 
   /** Whether an interrupt ends an operation. If not, it stays pending until the operation ends. */
@@ -41,6 +43,7 @@ final class FileBytes {
     this.fileSystem = fileSystem.requests().fileSystem();
     this.buffers = fileSystem.buffers();
     this.killed = fileSystem.requests().identity().killedByWrites();
+    this.caller = fileSystem.requests().identity().caller();
     this.path = path;
     this.mode = mode;
     this.file = opened.file();
@@ -119,7 +122,7 @@ final class FileBytes {
     begin();
     ChannelBuffer buffer = buffers.borrow(source.remaining());
     try {
-      file.kill(killed);
+      file.kill(killed, caller);
       long written = 0;
       while (source.hasRemaining()) {
         int length = Math.min(source.remaining(), buffer.memory.capacity());
@@ -145,7 +148,7 @@ final class FileBytes {
     begin();
     ChannelBuffer buffer = buffers.borrow(bytes);
     try {
-      file.kill(killed);
+      file.kill(killed, caller);
       int source = first;
       long written = 0;
       while (written < bytes) {
@@ -202,7 +205,7 @@ final class FileBytes {
     try {
       source.begin();
       try {
-        file.kill(killed);
+        file.kill(killed, caller);
         return copyFrom(source.file, from, to, count, buffer);
       } finally {
         source.use.end();
@@ -240,7 +243,7 @@ final class FileBytes {
 
   void truncate(long size) {
     AttributeChange change = new AttributeChange(null, null, null, size, null, null, killed);
-    file.changeUnderLocks(() -> fileSystem.setAttributes(inode, change));
+    file.changeUnderLocks(() -> fileSystem.setAttributes(inode, change, caller));
   }
 
   /** What is written is at the home already, but names may still be on their way. */

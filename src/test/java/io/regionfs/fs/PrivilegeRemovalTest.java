@@ -9,12 +9,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.fs.WatchedMetadata.Trap;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.rpc.local.LocalTransport;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.List;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -75,7 +78,7 @@ class PrivilegeRemovalTest {
 
   private void writeAs(Kill kill) {
     try (OpenFile file = files.open(inode, O_WRONLY)) {
-      file.kill(kill);
+      file.kill(kill, Files.CALLER);
       files.write(file, 0, "more");
     }
   }
@@ -95,6 +98,34 @@ class PrivilegeRemovalTest {
   }
 
   @Test
+  void somebodyOutsideTheGroupAlsoRemovesASetGroupIdBitWithoutExecution() {
+    Caller stranger = new Caller(4711, 4711, 0);
+    Caller member = new Caller(4711, fs.attributes(inode).gid(), 0);
+    List<Consumer<Caller>> changes =
+        List.of(
+            caller -> {
+              try (OpenFile file = files.open(inode, O_WRONLY)) {
+                file.kill(Kill.ALL, caller);
+              }
+            },
+            caller ->
+                fs.open(inode, O_WRONLY | Files.O_TRUNC | FileSystem.OPEN_KILLS, caller).close(),
+            caller -> fs.setAttributes(inode, AttributeChange.of(Kill.ALL), caller),
+            caller ->
+                fs.setAttributes(
+                    inode,
+                    new AttributeChange(null, null, null, 1L, null, null, Kill.ALL),
+                    caller));
+    for (Consumer<Caller> change : changes) {
+      setMode(06666);
+      change.accept(member);
+      assertThat(mode()).isEqualTo(02666);
+      change.accept(stranger);
+      assertThat(mode()).isEqualTo(0666);
+    }
+  }
+
+  @Test
   void everyWriteTakesCapabilities() {
     setCapability();
     setMode(04755);
@@ -110,13 +141,13 @@ class PrivilegeRemovalTest {
   @Test
   void theyGoFromAFileThatIsBeingWritten() {
     try (OpenFile file = files.open(inode, O_RDWR)) {
-      file.kill(Kill.ALL);
+      file.kill(Kill.ALL, Files.CALLER);
       setMode(04755);
       setCapability();
-      file.kill(Kill.CAPABILITY);
+      file.kill(Kill.CAPABILITY, Files.CALLER);
       assertThat(hasCapability()).isFalse();
       assertThat(mode()).isEqualTo(04755);
-      file.kill(Kill.ALL);
+      file.kill(Kill.ALL, Files.CALLER);
       assertThat(mode()).isEqualTo(0755);
     }
   }
@@ -173,7 +204,7 @@ class PrivilegeRemovalTest {
           watched.trap.set(trap);
           for (int i = 0; i < 10; i++) {
             assertThat(refusal(() -> fs.xattr(written, CAPABILITY))).contains(Errno.ENODATA);
-            file.kill(Kill.CAPABILITY);
+            file.kill(Kill.CAPABILITY, Files.CALLER);
             files.write(file, 0, "more");
           }
           assertThat(watched.trap).hasValue(trap);

@@ -127,7 +127,7 @@ public class MemoryFileSystem implements FileSystem {
   }
 
   @Override
-  public synchronized Attributes setAttributes(InodeId id, AttributeChange change) {
+  public synchronized Attributes setAttributes(InodeId id, AttributeChange change, Caller caller) {
     kills.add(change.kill());
     MemoryInode inode = inode(id);
     Instant now = Instant.now();
@@ -434,7 +434,7 @@ public class MemoryFileSystem implements FileSystem {
     }
 
     @Override
-    public void kill(Kill privileges) {
+    public void kill(Kill privileges, Caller caller) {
       kills.add(privileges);
     }
 

@@ -3,7 +3,7 @@ package io.regionfs.metaserver.state;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Relatime;
-import io.regionfs.model.AttributeChange;
+import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Attributes;
@@ -286,7 +286,7 @@ class Inode {
    */
   final boolean givesPrivileges() {
     return type() == FileType.FILE_TYPE_FILE
-        && (hasCapability() || AttributeChange.withoutSetId(mode()) != mode());
+        && (hasCapability() || Kill.ALL_BY_STRANGER.applyTo(mode()) != mode());
   }
 
   /** Sets the owner and first times of the root of a new cluster. */
@@ -311,7 +311,7 @@ class Inode {
       setMode(change.getMode());
     }
     if (change.getKillModeBits() && !isDirectory()) {
-      setMode(AttributeChange.withoutSetId(mode()));
+      setMode((change.getKillSetGroupId() ? Kill.ALL_BY_STRANGER : Kill.ALL).applyTo(mode()));
     }
     if (change.hasUid()) {
       uid = change.getUid();

@@ -43,7 +43,7 @@ final class InodeCommands {
     if (change.getKillCapability() && inode.hasCapability()) {
       drop(inode, Inode.CAPABILITY);
     }
-    if (change.hasMode()) {
+    if (change.hasMode() || change.hasGid()) {
       inodes.mayHaveGivenPrivileges(inode);
     }
     ByteString acl = xattrs(inode).get(Acl.ACCESS);
