@@ -16,13 +16,16 @@ public final class RegionException extends IOException {
     /** The home of the region, or the region itself, is gone. */
     LOST,
     /**
-     * The connection broke during an atomic operation, and nobody can tell whether it took effect.
-     * Read the word to find out, if its value tells.
+     * The connection broke, or the thread was interrupted, during an atomic operation. Nobody can
+     * tell whether it took effect. Read the word to find out, if its value tells.
      */
     UNCERTAIN,
-    /** The home did not answer in time. */
+    /** The home did not answer in time. A change may have been made all the same. */
     TIMED_OUT,
-    /** The thread was interrupted while it waited. It is still interrupted. */
+    /**
+     * The thread was interrupted while it waited. It is still interrupted. No atomic operation has
+     * taken effect; a write or a change of the size may have.
+     */
     INTERRUPTED,
     /** The message says more. */
     OTHER

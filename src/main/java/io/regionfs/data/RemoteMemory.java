@@ -172,7 +172,15 @@ public final class RemoteMemory implements AutoCloseable {
           throw brokenAfterAtomic(e);
         }
         throw e;
+      } catch (InterruptedException e) {
+        if (called) {
+          throw interruptedAtomic(e);
+        }
+        throw e;
       } catch (FsException e) {
+        if (called && e.errno() == Errno.EINTR) {
+          throw interruptedAtomic(e);
+        }
         throw called && (e.errno() == Errno.EIO || e.errno() == Errno.EAGAIN)
             ? brokenAfterAtomic(e)
             : e;
@@ -199,6 +207,15 @@ public final class RemoteMemory implements AutoCloseable {
   private static FsException brokenAfterAtomic(Exception cause) {
     return new FsException(
         Errno.ECONNRESET, "the region moved or was lost in the middle of a batch", cause);
+  }
+
+  /** Not EINTR, after which a program would repeat the operation. Keeps the interrupt pending. */
+  static FsException interruptedAtomic(Exception cause) {
+    Thread.currentThread().interrupt();
+    return new FsException(
+        Errno.ECONNRESET,
+        "interrupted during an atomic operation, which may have taken effect or not",
+        cause);
   }
 
   private static void begin(MemoryBatch batch, HomeConnection link) {

@@ -375,9 +375,23 @@ final class RemoteRegion implements Region {
     return appender.extend(extension, source, position, 0);
   }
 
-  /** Has the primary change a word, once. Returns the old word. */
+  /**
+   * Has the primary change a word, once. Returns the old word. Like an atomic operation of the
+   * device, it does not yield to an interrupt that is pending.
+   *
+   * @throws FsException ECONNRESET if an interrupt leaves the outcome unknown; it stays pending
+   */
   long changeWord(ChangeWord change) {
-    return untilAnswered(HomeCall.newBuilder().setChangeWord(change)).getOldWord();
+    boolean interrupted = Thread.interrupted();
+    try {
+      return untilAnswered(HomeCall.newBuilder().setChangeWord(change)).getOldWord();
+    } catch (FsException e) {
+      throw e.errno() == Errno.EINTR ? RemoteMemory.interruptedAtomic(e) : e;
+    } finally {
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
+    }
   }
 
   @Override

@@ -200,9 +200,21 @@ final class FileLocks {
       metadata.lock(inode, message(request), wait, held);
     } while (!table.taken(holder, request, this, lease, lostLeases));
     if (mapped) {
-      pages.refresh(inode, false);
+      refreshTaken();
     }
     recordTaken(request); // only now, because the next process would not refresh the pages for it
+  }
+
+  /** A signal for the wait comes too late now: EINTR would hide that the lock is held. */
+  private void refreshTaken() {
+    try {
+      pages.refresh(inode, false);
+    } catch (FsException e) {
+      if (e.errno() != Errno.EINTR) {
+        throw e;
+      }
+      pages.refresh(inode, false);
+    }
   }
 
   private void unlock(Holder holder, LockRequest request, boolean mapped) {

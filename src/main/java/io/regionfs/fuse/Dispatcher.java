@@ -132,7 +132,8 @@ final class Dispatcher implements AutoCloseable {
         out.error(Errno.EIO);
       }
     } catch (FsException e) {
-      refuse(out, opcode, e.errno());
+      // After EINTR the program would repeat what may have been done.
+      refuse(out, opcode, e.errno() == Errno.EINTR && mayHaveChanged(in) ? Errno.EIO : e.errno());
       LOG.debug("Opcode {} on inode {}: {}", opcode, in.node(), e.getMessage());
     } catch (Throwable e) {
       refuse(out, opcode, Errno.EIO); // before logging, which also fails if there is no memory
@@ -165,6 +166,17 @@ final class Dispatcher implements AutoCloseable {
     } else {
       dispatch(opcode, in, out);
     }
+  }
+
+  /** Whether a request that was ended half-way may have had an effect. */
+  private static boolean mayHaveChanged(Request in) {
+    return switch (in.opcode()) {
+      case Opcode.LOOKUP, Opcode.GETATTR, Opcode.STATX, Opcode.READLINK, Opcode.STATFS -> false;
+      case Opcode.READ, Opcode.LSEEK, Opcode.GETLK, Opcode.GETXATTR, Opcode.LISTXATTR -> false;
+      case Opcode.OPENDIR, Opcode.READDIR, Opcode.READDIRPLUS -> false;
+      case Opcode.OPEN -> (in.int32(Open.FLAGS) & Open.TRUNCATE) != 0;
+      default -> !in.waitsForLock(); // which is cancelled
+    };
   }
 
   private static boolean changesNamesOrAttributes(int opcode) {

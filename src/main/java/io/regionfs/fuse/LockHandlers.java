@@ -36,10 +36,6 @@ final class LockHandlers {
   private static final int KEEP_ALIVE_SECONDS = 2;
   private static final long STACK_BYTES = 256 * 1024;
 
-  private static final int F_RDLCK = 0;
-  private static final int F_WRLCK = 1;
-  private static final int F_UNLCK = 2;
-
   private final FileHandlers files;
   private final Interrupts interrupts;
   private final LockRecords records;
@@ -75,7 +71,7 @@ final class LockHandlers {
     LockRequest told = found == null ? asked : found;
     out.int64(ReplyLayout.Lock.FIRST, told.first());
     out.int64(ReplyLayout.Lock.LAST, told.last());
-    out.int32(ReplyLayout.Lock.TYPE, found == null ? F_UNLCK : type(found.kind()));
+    out.int32(ReplyLayout.Lock.TYPE, found == null ? Lock.F_UNLCK : type(found.kind()));
     out.int32(ReplyLayout.Lock.PID, told.pid());
     out.send(ReplyLayout.Lock.END);
   }
@@ -179,18 +175,18 @@ final class LockHandlers {
 
   private static Kind kind(int type) {
     return switch (type) {
-      case F_RDLCK -> Kind.SHARED;
-      case F_WRLCK -> Kind.EXCLUSIVE;
-      case F_UNLCK -> Kind.UNLOCK;
+      case Lock.F_RDLCK -> Kind.SHARED;
+      case Lock.F_WRLCK -> Kind.EXCLUSIVE;
+      case Lock.F_UNLCK -> Kind.UNLOCK;
       default -> throw new FsException(Errno.EINVAL, "lock of type " + type);
     };
   }
 
   private static int type(Kind kind) {
     return switch (kind) {
-      case SHARED -> F_RDLCK;
-      case EXCLUSIVE -> F_WRLCK;
-      case UNLOCK -> F_UNLCK;
+      case SHARED -> Lock.F_RDLCK;
+      case EXCLUSIVE -> Lock.F_WRLCK;
+      case UNLOCK -> Lock.F_UNLCK;
     };
   }
 

@@ -246,6 +246,36 @@ class ClusterIT extends SharedCluster {
   }
 
   @Test
+  void signalsNeitherRepeatNorReorderWritesToAPausedHome() throws Exception {
+    Files.writeString(cluster.mnt(2).resolve("signalled"), "first\n");
+    String program =
+        """
+        import os, signal, sys, threading
+        log, home = os.open(sys.argv[1], os.O_WRONLY | os.O_APPEND), int(sys.argv[2])
+        os.write(log, b'second\\n')
+        os.kill(home, signal.SIGSTOP)
+        try:
+            if os.fork() == 0:
+                signal.setitimer(signal.ITIMER_REAL, 0.2)
+                os.write(log, b'killed\\n')
+                os._exit(0)
+            assert os.WTERMSIG(os.wait()[1]) == signal.SIGALRM
+            threading.Timer(1.5, os.kill, (home, signal.SIGCONT)).start()
+            signal.signal(signal.SIGALRM, lambda *_: None)
+            signal.setitimer(signal.ITIMER_REAL, 0.1, 0.1)
+            os.write(log, b'last\\n')
+            signal.setitimer(signal.ITIMER_REAL, 0)
+        finally:
+            os.kill(home, signal.SIGCONT)
+        """;
+    String home = cluster.cluster("pid", 2).succeeded().out().strip();
+    String log = cluster.mnt(1).resolve("signalled").toString();
+    cluster.shell.run("python3", "-c", program, log, home).succeeded();
+    assertThat(Files.readString(cluster.mnt(2).resolve("signalled")))
+        .matches("first\nsecond\n(killed\n)?last\n");
+  }
+
+  @Test
   void aHostThatIsCutIsShownAndHealsWhateverTimeItTook() throws Exception {
     byte[] data = random(6, MIB);
     Files.write(cluster.mnt(2).resolve("away"), data);

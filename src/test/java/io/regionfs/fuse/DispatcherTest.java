@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.data.AnonymousBuffer;
 import io.regionfs.fs.FileSystem;
+import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.protocol.FuseLimits;
@@ -12,7 +13,9 @@ import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.transport.Interrupts;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Caller;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.restart.MountRecords;
@@ -405,6 +408,29 @@ class DispatcherTest {
   @Test
   void interruptBeforeItsRequestIsAskedAgain() {
     assertThat(error(of(36, 0).int64(77))).isEqualTo(-11);
+  }
+
+  @Test
+  void onlyARequestThatChangesNothingFailsWithEintr() throws Exception {
+    MemoryFileSystem interrupted =
+        new MemoryFileSystem() {
+          @Override
+          public synchronized OpenFile open(InodeId id, int flags, Caller caller) {
+            throw new FsException(Errno.EINTR, "interrupted");
+          }
+        };
+    long inode =
+        interrupted.makeFile(InodeId.ROOT, Name.of("a"), 0666, new Caller(7, 8, 9)).inode().value();
+    try (Dispatcher other =
+        new Dispatcher(
+            interrupted, caches, passThrough, interrupts, false, MountRecords.inMemory())) {
+      request.received(of(14, inode).int32(2, 0).into(buffer));
+      other.serve(request, reply);
+      assertThat(channel.awaitReply().getInt(4)).isEqualTo(-Errno.EINTR.code());
+      request.received(of(14, inode).int32(2 | 01000, 0).into(buffer));
+      other.serve(request, reply);
+      assertThat(channel.awaitReply().getInt(4)).as("with O_TRUNC").isEqualTo(EIO);
+    }
   }
 
   @Test

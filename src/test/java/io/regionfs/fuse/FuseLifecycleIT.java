@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.fs.OpenFile;
+import io.regionfs.fuse.transport.Interrupts;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
@@ -106,6 +107,26 @@ class FuseLifecycleIT extends FuseMountFixture {
     assertThat(reader.waitFor(SECONDS, TimeUnit.SECONDS)).isTrue();
     await("interrupted", () -> blocking().blocked.get() == 0);
     assertThat(shell.sh("echo y > b; cat b")).isEqualTo("y");
+  }
+
+  /** The kernel's only INTERRUPT is for the alarm, and it does not turn SIGTERM into SIGKILL. */
+  @Test
+  void aHandledSignalEndsNoCallButALaterFatalOneDoes() throws Exception {
+    shell.sh("echo x > blocks; chmod 600 blocks");
+    Process reader =
+        shell.start(
+            """
+            exec python3 -c "
+            import os, signal
+            signal.signal(signal.SIGALRM, lambda *_: os._exit(1))
+            os.open('blocks', os.O_RDONLY)"
+            """);
+    await("blocked", () -> blocking().blocked.get() == 1);
+    shell.sh("kill -ALRM " + reader.pid());
+    assertThat(reader.waitFor(2 * Interrupts.GRACE.toMillis(), TimeUnit.MILLISECONDS)).isFalse();
+    reader.destroy();
+    assertThat(reader.waitFor(SECONDS, TimeUnit.SECONDS)).isTrue();
+    assertThat(reader.exitValue()).isEqualTo(128 + 15);
   }
 
   @Test

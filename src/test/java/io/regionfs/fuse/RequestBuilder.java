@@ -19,6 +19,12 @@ public final class RequestBuilder {
     bytes.putInt(UID).putInt(GID).putInt(PID).putInt(0);
   }
 
+  /** The thread that makes the request. */
+  public RequestBuilder from(long thread) {
+    bytes.putInt(HEADER_BYTES - 2 * Integer.BYTES, (int) thread);
+    return this;
+  }
+
   public RequestBuilder int32(int... values) {
     for (int value : values) {
       bytes.putInt(value);

@@ -2,6 +2,7 @@ package io.regionfs.fuse.protocol;
 
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fuse.protocol.RequestLayout.Header;
+import io.regionfs.fuse.protocol.RequestLayout.Lock;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -111,6 +112,13 @@ public final class Request {
    */
   public int thread() {
     return int32(Header.PID);
+  }
+
+  /** Whether the request takes a lock, and waits until that is free. */
+  public boolean waitsForLock() {
+    return opcode() == Opcode.SETLKW
+        && length >= Lock.TYPE + Integer.BYTES
+        && int32(Lock.TYPE) != Lock.F_UNLCK;
   }
 
   /** From now on, the caller of this request is another user. */

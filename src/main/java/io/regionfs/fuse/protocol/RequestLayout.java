@@ -154,6 +154,9 @@ public final class RequestLayout {
     public static final int FLAGS = Header.BYTES;
     public static final int OPEN_FLAGS = FLAGS + 4;
 
+    /** O_TRUNC among the flags of open(2). */
+    public static final int TRUNCATE = 01000;
+
     /** O_TRUNC clears the set-user-id and set-group-id bits. */
     public static final int KILL_SET_ID = 1;
 
@@ -238,6 +241,10 @@ public final class RequestLayout {
     public static final int FLAGS = PID + 4;
 
     public static final int FLOCK = 1;
+
+    public static final int F_RDLCK = 0;
+    public static final int F_WRLCK = 1;
+    public static final int F_UNLCK = 2;
 
     private Lock() {}
   }

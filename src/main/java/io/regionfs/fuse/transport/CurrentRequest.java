@@ -14,6 +14,10 @@ public final class CurrentRequest {
   private volatile long unique = Request.NONE;
   private volatile long since;
 
+  // Written before unique, and read after it.
+  private int caller;
+  private boolean waitsForLock;
+
   /** The number of requests that the thread has begun, plus one when it takes no more. */
   private final AtomicLong begun = new AtomicLong();
 
@@ -22,6 +26,14 @@ public final class CurrentRequest {
 
   public CurrentRequest(Thread thread) {
     this.thread = thread;
+  }
+
+  /** The request's buffer may hold another one before {@link #end}, so it is not kept. */
+  void begin(Request request) {
+    boolean whole = request.unique() != Request.NONE;
+    caller = whole ? request.thread() : 0;
+    waitsForLock = whole && request.waitsForLock();
+    begin(request.unique());
   }
 
   public void begin(long request) {
@@ -60,6 +72,16 @@ public final class CurrentRequest {
 
   long unique() {
     return unique;
+  }
+
+  /** As {@link Request#thread}. */
+  int caller() {
+    return caller;
+  }
+
+  /** As {@link Request#waitsForLock}. */
+  boolean waitsForLock() {
+    return waitsForLock;
   }
 
   /** How long the current request has run, in nanoseconds; 0 if there is none. */

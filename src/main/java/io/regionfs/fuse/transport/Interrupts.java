@@ -1,6 +1,7 @@
 package io.regionfs.fuse.transport;
 
 import io.regionfs.model.Errno;
+import io.regionfs.posix.ThreadFate;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,13 +14,31 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
- * Passes the kernel's INTERRUPT (a signal for the calling process) to the thread that serves the
- * request. First, the request gets a second to end by itself: most do, and an interrupted operation
- * has to be repeated. Thread-safe.
+ * Decides what the kernel's INTERRUPT (a signal for the calling thread) does to a request. Programs
+ * repeat a call that has failed with EINTR, and a change that was sent to a host cannot be taken
+ * back. So, as on NFS:
+ *
+ * <ul>
+ *   <li>A wait for a lock yields to any signal.
+ *   <li>Any other request yields only when its caller is being killed. The kernel sends one
+ *       INTERRUPT for a request, at the first signal. So the caller's signals are watched from then
+ *       on.
+ *   <li>If this process cannot see the caller, the request yields after {@link #UNSEEN_GRACE}.
+ * </ul>
+ *
+ * <p>Thread-safe.
  */
 public final class Interrupts {
-  /** How long a request may run undisturbed. */
+  /** How long a request may run undisturbed. Most end by themselves in this time. */
   public static final Duration GRACE = Duration.ofSeconds(1);
+
+  /**
+   * The same if nothing is known about the signal. Longer than a lease and a fail-over, so that a
+   * harmless signal does not end the wait for a host.
+   */
+  static final Duration UNSEEN_GRACE = Duration.ofSeconds(15);
+
+  private static final Duration WATCH_PERIOD = Duration.ofMillis(100);
 
   private final ScheduledExecutorService clock;
   private final List<CurrentRequest> threads = new CopyOnWriteArrayList<>();
@@ -65,8 +84,7 @@ public final class Interrupts {
   }
 
   /**
-   * Interrupts a request: at once if it waits in a thread of its own, otherwise when it has run for
-   * {@link #GRACE}.
+   * Notes that the caller of a request has received a signal.
    *
    * @return false if no thread has begun to serve this request
    */
@@ -76,18 +94,33 @@ public final class Interrupts {
     }
     for (CurrentRequest thread : threads) {
       if (thread.unique() == request) {
-        long delay = Math.max(0, GRACE.toNanos() - thread.age());
-        Future<?> unused =
-            clock.schedule(() -> interrupt(thread, request), delay, TimeUnit.NANOSECONDS);
+        watchAfter(Math.max(0, GRACE.toNanos() - thread.age()), thread, request);
         return true;
       }
     }
-    return false;
+    return interruptWait(request); // it may have left its thread meanwhile
   }
 
-  private void interrupt(CurrentRequest thread, long request) {
+  private void watchAfter(long nanos, CurrentRequest thread, long request) {
+    Future<?> unused = clock.schedule(() -> watch(thread, request), nanos, TimeUnit.NANOSECONDS);
+  }
+
+  private void watch(CurrentRequest thread, long request) {
+    if (thread.unique() == request && !yields(thread)) {
+      watchAfter(WATCH_PERIOD.toNanos(), thread, request);
+      return;
+    }
     thread.interrupt(request);
     boolean unused = interruptWait(request); // it may have begun to wait for a lock meanwhile
+  }
+
+  private static boolean yields(CurrentRequest thread) {
+    return thread.waitsForLock()
+        || switch (ThreadFate.of(thread.caller())) {
+          case KILLED -> true;
+          case GOES_ON -> false;
+          case UNKNOWN -> thread.age() >= UNSEEN_GRACE.toNanos();
+        };
   }
 
   private boolean interruptWait(long request) {

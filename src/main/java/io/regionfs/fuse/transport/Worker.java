@@ -34,7 +34,7 @@ public final class Worker implements Runnable {
         Request request = source.request();
         pool.received(request);
         // This comes before another thread can read the INTERRUPT for the request.
-        current.begin(request.unique());
+        current.begin(request);
         source.noted();
         pool.taken();
         pool.serve(request, source.reply());

@@ -13,6 +13,8 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.restart.MountRecords;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -20,6 +22,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -29,6 +32,7 @@ public class WorkerPoolTest {
   private static final int ENOTCONN = -107;
 
   private final CountDownLatch gate = new CountDownLatch(1);
+  private final AtomicInteger blocked = new AtomicInteger();
   private final MemoryFileSystem fileSystem =
       new MemoryFileSystem() {
         @Override
@@ -36,6 +40,7 @@ public class WorkerPoolTest {
         public Attributes attributes(InodeId id) {
           if (!id.equals(InodeId.ROOT)) {
             try {
+              blocked.incrementAndGet();
               gate.await();
             } catch (InterruptedException e) {
               throw new FsException(Errno.EINTR, "interrupted", e);
@@ -130,23 +135,37 @@ public class WorkerPoolTest {
     end(pool);
   }
 
+  private void askAs(long thread, long unique) {
+    channel.request(
+        new RequestBuilder(Opcode.GETATTR, unique, 5).from(thread).int32(0, 0).int64(0));
+  }
+
   @Test
-  void anInterruptReachesItsRequestOnly() throws Exception {
+  void anInterruptEndsOnlyTheRequestOfAProgramThatIsKilled() throws Exception {
     DeviceRequestLoop pool = pool(16);
-    ask(2, 5);
-    ask(4, 5);
-    ask(6, 5);
-    ask(100, 1);
-    assertThat(replies(1)).containsKey(100L);
-    interrupt(4);
-    Map<Long, Integer> errors = replies(1);
-    while (errors.containsKey(5L)) { // EAGAIN: it was not being served yet
+    // A stopped process keeps its signals pending, as one that waits for an answer does.
+    Process program = new ProcessBuilder("sh", "-c", "kill -STOP $$").start();
+    try {
+      while (!Files.readString(Path.of("/proc/" + program.pid() + "/status")).contains("stopped")) {
+        TimeUnit.MILLISECONDS.sleep(5);
+      }
+      askAs(ProcessHandle.current().pid(), 2);
+      askAs(0, 4);
+      askAs(program.pid(), 6);
+      askAs(program.pid(), 8);
+      while (blocked.get() < 4) {
+        TimeUnit.MILLISECONDS.sleep(5);
+      }
+      interrupt(2);
       interrupt(4);
-      errors = replies(1);
+      interrupt(6);
+      program.destroy();
+      assertThat(replies(1)).containsEntry(6L, EINTR);
+      gate.countDown();
+      assertThat(replies(3)).isEqualTo(Map.of(2L, 0, 4L, 0, 8L, 0));
+    } finally {
+      program.destroyForcibly();
     }
-    assertThat(errors).containsEntry(4L, EINTR);
-    gate.countDown();
-    assertThat(replies(2)).containsEntry(2L, 0).containsEntry(6L, 0);
     end(pool);
   }
 
