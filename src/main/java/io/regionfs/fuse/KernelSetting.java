@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,7 +36,7 @@ final class KernelSetting {
       return false;
     }
     try {
-      int now = Integer.parseInt(Files.readString(setting).strip());
+      int now = read(setting);
       if (now >= value) {
         return false;
       }
@@ -45,6 +46,13 @@ final class KernelSetting {
     } catch (IOException | NumberFormatException e) {
       LOG.debug("{} is not raised to {}", setting, value, e);
       return false;
+    }
+  }
+
+  /** A number in /proc/sys answers only the first read(2), which so has to ask for all digits. */
+  static int read(Path setting) throws IOException {
+    try (BufferedReader reader = Files.newBufferedReader(setting)) {
+      return Integer.parseInt(String.valueOf(reader.readLine()).strip());
     }
   }
 }
