@@ -128,6 +128,10 @@ public final class Main implements Runnable {
   }
 
   public static void main(String[] arguments) {
+    // Only the helper unblocks SIGQUIT, which the user's command should get.
+    if (arguments.length > 0 && !arguments[0].equals("run")) {
+      LaunchMechanism.avoidHelper();
+    }
     CommandLine program = commandLine(arguments);
     program.setErr(new EscapingWriter(program.getErr()));
     // Scripts that read a pipe get names as they are, as from ls(1).

@@ -1,5 +1,7 @@
 package io.regionfs.cli;
 
+import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -13,11 +15,13 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** A mount outlives its node. */
 class RestartIT {
@@ -90,6 +94,31 @@ class RestartIT {
     assertThat(mounts.node(mnt).lentBytes()).isEqualTo(300L << 20);
     MountFixture.kill(mounts.node(mnt));
     assertThatThrownBy(() -> Files.createFile(mnt.resolve("g"))).isInstanceOf(IOException.class);
+    mounts.discard(mnt).succeeded();
+  }
+
+  @Test
+  void aNodeIsRestartedAfterItsJavaWasReplaced(@TempDir Path directory) throws Exception {
+    // Java finds its home by the real paths of these files. All others can be links.
+    Path installed = Path.of(System.getProperty("java.home"));
+    Path java = directory.resolve("java");
+    mounts.shell.run("cp", "-as", installed, java).succeeded();
+    for (String file : List.of("bin/java", "lib/libjli.so", "lib/server/libjvm.so")) {
+      Files.copy(installed.resolve(file), java.resolve(file), REPLACE_EXISTING, COPY_ATTRIBUTES);
+    }
+    List<Object> mount = new ArrayList<>(List.of("env", "JAVA_HOME=" + java, Shell.REGIONFS));
+    mount.addAll(List.of(mounts.mountCommand(mnt)));
+    mounts.shell.run(mount.toArray()).succeeded();
+    long first = mounts.node(mnt).pid();
+    assertThat(Files.readString(Path.of("/proc/" + first + "/maps")))
+        .contains(java + "/lib/server");
+    Files.writeString(mnt.resolve("f"), "kept");
+
+    Files.delete(java.resolve("lib/jspawnhelper"));
+    mounts.shell.regionfs("restart", mnt).succeeded();
+
+    assertThat(mounts.node(mnt).pid()).isNotEqualTo(first);
+    assertThat(mnt.resolve("f")).hasContent("kept");
     mounts.discard(mnt).succeeded();
   }
 
