@@ -17,6 +17,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.origin.OriginClient;
+import io.regionfs.posix.Architecture;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.verbs.Fabric;
@@ -99,6 +100,9 @@ public final class ClusterClient implements AutoCloseable {
    */
   @MustBeClosed
   public static ClusterClient join(ClientOptions options) throws IOException {
+    if (!Architecture.refusal().isEmpty()) {
+      throw new IOException(Architecture.refusal());
+    }
     try {
       ClusterClient client = new ClusterClient(options);
       Runtime.getRuntime().addShutdownHook(client.atExit);

@@ -25,20 +25,24 @@ public final class Architecture {
     return NAME;
   }
 
-  /** Why RegionFS does not run on this machine; empty if it does. */
+  /**
+   * Why RegionFS does not run on this machine, and the cure; empty if it does. Hosts count memory,
+   * holes and the twins of mappings in pages, and must agree on their size.
+   */
   public static String refusal() {
     return refusal(NAME, Memory.pageBytes());
   }
 
   static String refusal(String name, int pageBytes) {
     if (!name.equals("amd64") && !name.equals("aarch64")) {
-      return "RegionFS runs on x86-64 and ARM64 processors, not on " + name;
+      return "RegionFS runs on x86-64 and ARM64 processors, not on "
+          + name
+          + ": use another machine";
     }
     return pageBytes == PAGE_BYTES
         ? ""
         : "this kernel's pages have "
-            + pageBytes
-            + " bytes: RegionFS needs a kernel with pages of "
-            + PAGE_BYTES;
+            + (pageBytes >> 10)
+            + " KiB, and RegionFS needs pages of 4 KiB: boot the distribution's kernel without 64k or 16k in its name";
   }
 }

@@ -9,7 +9,7 @@ class ProcessorTest {
   void saysWhereRegionFsDoesNotRun() {
     assertThat(Architecture.refusal()).isEmpty();
     assertThat(Architecture.refusal("aarch64", 4096)).isEmpty();
-    assertThat(Architecture.refusal("aarch64", 65536)).contains("65536");
+    assertThat(Architecture.refusal("aarch64", 65536)).contains("64 KiB", "pages of 4 KiB", "boot");
     assertThat(Architecture.refusal("riscv64", 4096)).contains("riscv64");
   }
 }

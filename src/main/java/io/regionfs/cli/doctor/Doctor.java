@@ -57,9 +57,11 @@ public final class Doctor {
 
   private static Finding processor() {
     String refusal = Architecture.refusal();
-    return refusal.isEmpty()
-        ? Finding.ok("processor", Architecture.name())
-        : Finding.fail("processor", refusal, "use another machine or kernel");
+    if (refusal.isEmpty()) {
+      return Finding.ok("processor", Architecture.name() + ", pages of 4 KiB");
+    }
+    int cure = refusal.indexOf(": ");
+    return Finding.fail("processor", refusal.substring(0, cure), refusal.substring(cure + 2));
   }
 
   private static Finding java() {
