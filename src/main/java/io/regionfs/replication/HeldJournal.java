@@ -84,7 +84,9 @@ final class HeldJournal {
   /** Lets the node write. To be called once, for a new journal. */
   @SuppressWarnings("MustBeClosedChecker") // closed by fence()
   synchronized void open(Fabric fabric) throws IOException {
-    exposed = fabric.register(mapped().ringAddress(), JournalRing.RING_BYTES, Access.REMOTE_WRITE);
+    exposed =
+        fabric.registerResident(
+            mapped().ringAddress(), JournalRing.RING_BYTES, Access.REMOTE_WRITE);
   }
 
   @GuardedBy("this")

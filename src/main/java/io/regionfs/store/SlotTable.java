@@ -146,7 +146,7 @@ public final class SlotTable implements AutoCloseable {
   @MustBeClosed
   private RegisteredMemory register(long address, Access access) {
     try {
-      return fabric.register(address, CHUNK_BYTES, access);
+      return fabric.registerResident(address, CHUNK_BYTES, access);
     } catch (IOException e) {
       throw new FsException(Errno.ENOMEM, "cannot register slots: " + e.getMessage(), e);
     }

@@ -118,7 +118,7 @@ public final class Staging implements AutoCloseable {
   private RegisteredMemory register(long size) {
     long address = Memory.allocate(size);
     try {
-      return fabric.register(address, size, access);
+      return fabric.registerResident(address, size, access);
     } catch (IOException e) {
       Memory.free(address);
       synchronized (this) {

@@ -33,6 +33,17 @@ public interface Fabric extends AutoCloseable {
   RegisteredMemory register(long address, long length, Access access) throws IOException;
 
   /**
+   * The same for a few MiB that peers use all the time. Under on-demand paging, the first access to
+   * each page stops its queue pair until the host has handled a fault. So this memory is pinned
+   * even then, unless locked memory is limited: the limit is needed for this host's own transfers.
+   */
+  @MustBeClosed
+  default RegisteredMemory registerResident(long address, long length, Access access)
+      throws IOException {
+    return register(address, length, access);
+  }
+
+  /**
    * The same for memory whose pages are used for nothing else as long as somebody reads them, such
    * as those of a file. If the last request of a batch is a READ, the device may read such memory a
    * little later than that request was carried out. This is faster. The software device also

@@ -14,6 +14,7 @@ import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
 import io.regionfs.verbs.RegisteredMemory;
 import io.regionfs.verbs.TransferException;
+import io.regionfs.verbs.device.MemoryLock;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -162,6 +163,10 @@ public final class DisniFabric implements Fabric {
     return HeartbeatTable.forPeers(registrar(ofReadOnlyHosts));
   }
 
+  private Registrar registrar(Access access) {
+    return registrar(access == Access.READ_ONLY_HOSTS);
+  }
+
   private Registrar registrar(boolean ofReadOnlyHosts) {
     return ofReadOnlyHosts ? registrar.in(device.readOnlyDomain()) : registrar;
   }
@@ -193,27 +198,34 @@ public final class DisniFabric implements Fabric {
   @Override
   @MustBeClosed
   public RegisteredMemory register(long address, long length, Access access) throws IOException {
-    return register(address, length, access, false);
+    return register(registrar(access), address, length, access, false);
+  }
+
+  @Override
+  @MustBeClosed
+  public RegisteredMemory registerResident(long address, long length, Access access)
+      throws IOException {
+    return register(
+        registrar(access).resident(MemoryLock.ofThisProcess()), address, length, access, false);
   }
 
   @Override
   @MustBeClosed
   public RegisteredMemory registerFile(long address, long length, Access access)
       throws IOException {
-    return register(address, length, access, true);
+    return register(registrar(access), address, length, access, true);
   }
 
   @MustBeClosed
-  private RegisteredMemory register(long address, long length, Access access, boolean ofFile)
-      throws IOException {
+  private RegisteredMemory register(
+      Registrar with, long address, long length, Access access, boolean ofFile) throws IOException {
     if (address == 0 || length <= 0 || length > MAX_REGISTRATION_BYTES) {
       throw new IllegalArgumentException(
           "cannot register " + length + " bytes at " + Long.toHexString(address));
     }
     requireOpen();
     Registration registration =
-        registrar(access == Access.READ_ONLY_HOSTS)
-            .register(address, length, access, ofFile, memory.size(), registeredBytes.get());
+        with.register(address, length, access, ofFile, memory.size(), registeredBytes.get());
     DisniMemory made = new DisniMemory(this, registration, address, length, access);
     memory.add(made);
     registeredBytes.addAndGet(length);

@@ -59,6 +59,11 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
     return new Registrar(domain, limits, false, takesAddresses);
   }
 
+  /** The registrar for {@link Fabric#registerResident}. */
+  Registrar resident(MemoryLock lock) {
+    return lock.lockableBytes() == Long.MAX_VALUE ? pinned() : this;
+  }
+
   /**
    * @param ofFile whether the memory is mapped from a file, as {@link Fabric#registerFile} says
    * @param registrations number of existing registrations, for the error message

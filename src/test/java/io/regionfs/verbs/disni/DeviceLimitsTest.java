@@ -2,6 +2,7 @@ package io.regionfs.verbs.disni;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.ibm.disni.verbs.IbvPd;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.Fabric;
@@ -57,6 +58,14 @@ class DeviceLimitsTest {
     assertThat(limits(of).onDemandPaging()).isTrue();
     of[NativeVerbs.ODP_CAPS] = 0;
     assertThat(limits(of).onDemandPaging()).isFalse();
+  }
+
+  @Test
+  void memoryInConstantUseIsPinnedUnlessLockedMemoryIsLimited() throws Exception {
+    Registrar paging = new Registrar(new IbvPd(null), limits(attributes()), true, true);
+    assertThat(paging.resident(new MemoryLock(Long.MAX_VALUE, false)).onDemand()).isFalse();
+    assertThat(paging.resident(new MemoryLock(8 << 20, true)).onDemand()).isFalse();
+    assertThat(paging.resident(new MemoryLock(64 << 20, false)).onDemand()).isTrue();
   }
 
   @Test
