@@ -1,7 +1,6 @@
 package io.regionfs.cache;
 
 import io.regionfs.data.Regions;
-import io.regionfs.data.TransferBuffer;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -171,7 +170,7 @@ final class Restores {
     boolean hostAlive = lost.upToDate().stream().anyMatch(metadata::isAlive);
     Consumer<LentRegion> claim =
         region -> {
-          copy(replica, region);
+          SparseCopy.copy(replica, file, new LocalRegion(region), regions);
           region.changes().setModified(file.mtime());
           metadata.restore(file.inode(), file.layout(), self, hostAlive);
         };
@@ -190,20 +189,6 @@ final class Restores {
       }
       case IN_SYNC, SYNCING ->
           throw new FsException(Errno.EBUSY, "it has a backup of a part of the file");
-    }
-  }
-
-  private void copy(CachedReplica replica, LentRegion region) {
-    LocalRegion target = new LocalRegion(region);
-    try (TransferBuffer buffer = regions.newBuffer(replica.lengthOf(0))) {
-      for (int piece = 0; piece < replica.pieces(); piece++) {
-        long offset = CachedReplica.startOf(piece);
-        if (Thread.currentThread().isInterrupted()
-            || !replica.read(offset, replica.lengthOf(piece), buffer)) {
-          throw new FsException(Errno.ESTALE, "the cached replica is gone");
-        }
-        target.write(offset, buffer, 0, replica.lengthOf(piece));
-      }
     }
   }
 }

@@ -27,6 +27,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** How hosts fetch sealed files, give their replicas up, and restore files from them. */
 @Timeout(120)
@@ -159,6 +161,40 @@ class CachedReplicasTest {
     hosts.cluster.eventually(() -> assertThat(host(0).memory().regions()).isOne());
     uncached.check(host(2));
     file.check(host(0));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aRestoredFileTakesAsMuchMemoryAsBefore(boolean striped) throws Exception {
+    start(2, 24 * MIB);
+    InodeId limited = hosts.directory(host(0), InodeId.ROOT);
+    if (striped) {
+      set(host(0), limited, "stripe", "2x64K");
+    }
+    QuotaMessages.SetLimits limits =
+        new QuotaMessages.SetLimits(null, 2L * MIB, null, limited.value());
+    assertThat(hosts.cluster.quotas().set(limits).unaware()).isEmpty();
+    ModelFile sparse = hosts.create(host(0), limited, 5000);
+    byte[] lastOfAPage = new byte[300 << 10];
+    lastOfAPage[lastOfAPage.length - 1] = 1;
+    sparse.write(host(0), 3 * MIB, lastOfAPage, false);
+    sparse.truncate(host(0), 7 * MIB + 3);
+    sparse.image = sparse.image.write(3 * MIB, lastOfAPage).truncate(7 * MIB + 3);
+    sparse.close(host(0));
+    SealedCluster.seal(host(0), sparse.inode);
+    assertThat(hosts.prefetch(host(1), sparse)).isEmpty();
+    host(0).kill();
+    hosts.cluster.endLease(host(0));
+
+    hosts.cluster.eventually(
+        () -> assertThat(hosts.layout(sparse).hosts()).containsExactly(host(1).id()));
+    sparse.checkRead(host(1), 0, MIB);
+    sparse.checkRead(host(1), 3 * MIB - 1, MIB);
+    sparse.checkRead(host(1), 7 * MIB, MIB);
+    assertThat(host(1).memory().allocatedBytes())
+        .isEqualTo(8192 + lastOfAPage.length)
+        .isEqualTo(host(1).files().attributes(sparse.inode).allocatedBytes());
+    hosts.create(host(1), limited, MIB).close(host(1));
   }
 
   @Test

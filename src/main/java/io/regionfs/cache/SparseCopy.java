@@ -1,0 +1,92 @@
+package io.regionfs.cache;
+
+import io.regionfs.data.Region;
+import io.regionfs.data.Regions;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.FsException;
+import io.regionfs.posix.Memory;
+import io.regionfs.store.CachedReplica;
+import io.regionfs.store.Pages;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Copies a cached replica into a region, which then takes as much memory as the file's attributes
+ * say and its quotas count. A cached replica does not know which of its zeros were holes. So pages
+ * of zeros are left out first, and then as many of them get memory as the file had.
+ */
+final class SparseCopy {
+  private static final int PAGE_BYTES = (int) Pages.BYTES;
+
+  private record Zeros(long offset, long length) {}
+
+  private final Region target;
+  private final List<Zeros> skipped = new ArrayList<>();
+
+  private SparseCopy(Region target) {
+    this.target = target;
+  }
+
+  /**
+   * @param target empty, or with some of the file's bytes
+   * @throws FsException ESTALE if the cached replica is evicted meanwhile
+   */
+  static void copy(CachedReplica replica, Attributes file, Region target, Regions regions) {
+    SparseCopy copy = new SparseCopy(target);
+    try (TransferBuffer buffer = regions.newBuffer(replica.lengthOf(0))) {
+      for (int piece = 0; piece < replica.pieces(); piece++) {
+        long offset = CachedReplica.startOf(piece);
+        if (Thread.currentThread().isInterrupted()
+            || !replica.read(offset, replica.lengthOf(piece), buffer)) {
+          throw new FsException(Errno.ESTALE, "the cached replica is gone");
+        }
+        copy.writeData(offset, buffer, replica.lengthOf(piece));
+      }
+    }
+    target.extend(file.size());
+    copy.allocateUpTo(file.allocatedBytes());
+  }
+
+  private void writeData(long offset, TransferBuffer buffer, int length) {
+    for (int from = 0, to; from < length; from = to) {
+      boolean zeros = isZeroPage(buffer, from, length);
+      to = from;
+      do {
+        to = Math.min(length, to + PAGE_BYTES);
+      } while (to < length && isZeroPage(buffer, to, length) == zeros);
+      if (zeros) {
+        skipped.add(new Zeros(offset + from, to - from));
+      } else {
+        target.write(offset + from, buffer, from, to - from);
+      }
+    }
+  }
+
+  /** Whether the page at this position of a buffer with so many bytes has only zeros. */
+  private static boolean isZeroPage(TransferBuffer buffer, int position, int length) {
+    long at = buffer.address() + position;
+    long end = buffer.address() + Math.min(length, position + PAGE_BYTES);
+    while (at + Long.BYTES <= end && Memory.getLong(at) == 0) {
+      at += Long.BYTES;
+    }
+    while (at < end && Memory.getByte(at) == 0) {
+      at++;
+    }
+    return at == end;
+  }
+
+  private void allocateUpTo(long bytes) {
+    for (Zeros zeros : skipped) {
+      for (long done = 0, step; done < zeros.length; done += step) {
+        step = Math.min(zeros.length - done, Pages.down(bytes - target.stat().allocatedBytes()));
+        if (step <= 0) {
+          return;
+        }
+        target.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, zeros.offset + done, step);
+      }
+    }
+  }
+}
