@@ -20,6 +20,9 @@ public final class Revision {
   /** The caller chooses again when the leader refuses a drained host for a new file. */
   public static final int AVOIDS_DRAINED_HOSTS = 3;
 
+  /** Files that are being written count with their present memory when they enter a quota. */
+  public static final int MEASURES_MOVED_FILES = 3;
+
   public static final int LATEST = 3;
 
   private Revision() {}

@@ -1,12 +1,17 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.state.QuotaEntrants;
 import io.regionfs.metaserver.state.QuotaHolders;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.HostAllowanceList;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Recall;
 import io.regionfs.proto.Reply;
@@ -14,6 +19,7 @@ import io.regionfs.proto.Request;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -23,7 +29,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Asks nodes that work in delegated directories to send their commands and to return unused
  * allowances of quotas. The nodes keep their directories, and their kernels are not involved, so a
- * WRITE request may wait for this. Safe for use by many threads; no caller waits.
+ * WRITE request may wait for this. Also asks homes for the memory of files that enter a quota. Safe
+ * for use by many threads; no caller waits.
  */
 final class AllowanceRecalls implements AutoCloseable {
   private static final Duration ATTEMPT = Duration.ofSeconds(1);
@@ -64,6 +71,72 @@ final class AllowanceRecalls implements AutoCloseable {
   /** Completes when no living node has an unused allowance that the command may need. */
   CompletableFuture<Void> makeRoomFor(Operation operation) {
     return fromAll((holders, node) -> holders.inTheWayOf(operation, node));
+  }
+
+  /**
+   * Adds to a request's operation how much memory the files use that it would put under a quota.
+   * While a file is being written, and for a moment after its close, only its home knows that.
+   */
+  CompletableFuture<Operation> measured(Request request, Operation operation) {
+    NodeCalls calls = nodes;
+    boolean moves =
+        operation.hasRename() || operation.hasLink() || operation.getSetAttributes().hasUid();
+    if (calls == null || !moves || request.getRevision() < Revision.MEASURES_MOVED_FILES) {
+      return CompletableFuture.completedFuture(operation);
+    }
+    QuotaEntrants entrants = replica.read(names -> names.quotaHolders().entrants(operation));
+    if (entrants.isEmpty()) {
+      return CompletableFuture.completedFuture(operation);
+    }
+    // Below a directory there may be delegated ones, with files that the service has not heard of.
+    CompletableFuture<Void> sent =
+        entrants.hasDirectory()
+            ? fromAll((holders, node) -> List.of())
+            : CompletableFuture.completedFuture(null);
+    return sent.thenApplyAsync(done -> measure(calls, operation), this::execute);
+  }
+
+  private void execute(Runnable task) {
+    try {
+      executor.execute(task);
+    } catch (RejectedExecutionException e) {
+      throw new NotLeading("this replica led before");
+    }
+  }
+
+  private Operation measure(NodeCalls calls, Operation operation) {
+    Operation.Builder measured = operation.toBuilder();
+    Map<Long, List<NodeId>> files =
+        replica.read(names -> names.quotaHolders().entrants(operation).unmeasured());
+    try {
+      for (Map.Entry<Long, List<NodeId>> file : files.entrySet()) {
+        long bytes = 0;
+        for (NodeId primary : file.getValue()) {
+          bytes += allocatedBytes(calls, file.getKey(), primary.value());
+        }
+        if (bytes > 0) {
+          measured.addMeasuredBuilder().setInode(file.getKey()).setAllocatedBytes(bytes);
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // the term is over
+      throw new NotLeading("this replica led before");
+    }
+    return measured.build();
+  }
+
+  /** Of a host's part of a file; 0 if it has none. Repeats the call while the host lives. */
+  private long allocatedBytes(NodeCalls calls, long inode, int host) throws InterruptedException {
+    HomeCall stat =
+        HomeCall.newBuilder().setInode(inode).setStat(Ping.getDefaultInstance()).build();
+    while (replica.<Boolean>read(names -> names.quotaHolders().isLiving(host))) {
+      Reply reply = calls.call(host, Request.newBuilder().setHome(stat), ATTEMPT);
+      if (reply != null) {
+        return reply.getHome().getStat().getAllocatedBytes();
+      }
+      Thread.sleep(PAUSE_MILLIS);
+    }
+    return 0;
   }
 
   /** Chooses the allowances that a node has to return. */

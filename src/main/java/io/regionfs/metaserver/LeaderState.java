@@ -256,8 +256,11 @@ final class LeaderState implements AutoCloseable {
 
   /** Proposes the command again when delegated directories that it needs have been returned. */
   private CompletableFuture<Reply> proposeChecked(Request request, Operation operation) {
-    return caches
-        .guard(request, operation, () -> proposals.propose(request, operation))
+    return allowances
+        .measured(request, operation)
+        .thenCompose(
+            measured ->
+                caches.guard(request, operation, () -> proposals.propose(request, measured)))
         .thenCompose(
             reply -> {
               if (waitsForReturn(reply)) {

@@ -154,6 +154,7 @@ public final class Namespace {
   private Reply run(Command command, LongSupplier newInode, Stamp now) {
     Operation operation = command.getOperation();
     caches.checkWritable(operation);
+    quotas.measured(operation.getMeasuredList());
     return switch (operation.getOperationCase()) {
       case CREATE -> names.create(operation.getCreate(), newInode, now);
       case LINK -> names.link(operation.getLink(), now);

@@ -3,6 +3,7 @@ package io.regionfs.metaserver.state;
 import com.google.protobuf.ByteString;
 import io.regionfs.metaserver.state.Quota.Use;
 import io.regionfs.model.Errno;
+import io.regionfs.proto.MeasuredFile;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetQuota;
 import java.util.ArrayDeque;
@@ -171,6 +172,19 @@ final class QuotaCommands {
   }
 
   // ---- moves
+
+  /**
+   * Lets files count with what their homes have told the leader. That stays so if the command is
+   * refused, so that an eviction makes room for all of it.
+   */
+  void measured(List<MeasuredFile> files) {
+    for (MeasuredFile measured : files) {
+      Inode file = inodes.find(measured.getInode());
+      if (file != null && quotas.isUnmeasured(file)) {
+        quotas.allow(file, FileAllowance.of(measured.getAllocatedBytes(), false));
+      }
+    }
+  }
 
   /**
    * To be called before an inode gets a name in this directory, and after all other checks. EXDEV

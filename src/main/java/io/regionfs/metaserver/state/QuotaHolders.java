@@ -30,6 +30,15 @@ public final class QuotaHolders {
         : inodes.delegations().busy().stream().filter(nodes::isLiving).toList();
   }
 
+  /** What the operation would put under a further quota of memory. */
+  public QuotaEntrants entrants(Operation operation) {
+    return new QuotaEntrants(inodes, operation);
+  }
+
+  public boolean isLiving(int node) {
+    return nodes.isLiving(node);
+  }
+
   /** Whether a quota reserves room for the node. */
   public boolean hasAllowance(int node) {
     return !quotas.hosts().of(node, quota -> true).isEmpty();

@@ -95,6 +95,11 @@ public final class Quotas {
     return !isEmpty() && limitBytes(inode.quota, inode.uid);
   }
 
+  /** Whether only the file's home knows how much memory it uses. */
+  boolean isUnmeasured(Inode inode) {
+    return inode.isAtHome() && !limitBytes(inode);
+  }
+
   boolean limitBytes(long nearest, int user) {
     return quotas(nearest, user).stream().anyMatch(quota -> quota.maxBytes != 0);
   }

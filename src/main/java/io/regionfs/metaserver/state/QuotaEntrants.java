@@ -1,0 +1,87 @@
+package io.regionfs.metaserver.state;
+
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Rename;
+import io.regionfs.proto.SetAttributes;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The inodes that a rename, link or chown would put under a further quota of memory. */
+public final class QuotaEntrants {
+  private final Inodes inodes;
+  private final Quotas quotas;
+  private final List<Inode> entering = new ArrayList<>(0);
+
+  QuotaEntrants(Inodes inodes, Operation operation) {
+    this.inodes = inodes;
+    this.quotas = inodes.quotas();
+    switch (operation.getOperationCase()) {
+      case RENAME -> renamed(operation.getRename());
+      case LINK ->
+          moved(inodes.find(operation.getLink().getInode()), operation.getLink().getParent());
+      case SET_ATTRIBUTES -> given(operation.getSetAttributes());
+      default -> {}
+    }
+  }
+
+  private void renamed(Rename rename) {
+    if (!quotas.isEmpty()
+        && inodes.find(rename.getOldParent()) instanceof Directory from
+        && inodes.find(rename.getNewParent()) instanceof Directory to) {
+      moved(named(from.find(rename.getOldName())), to.id);
+      if (rename.getFlags() == Renames.EXCHANGE) {
+        moved(named(to.find(rename.getNewName())), from.id);
+      }
+    }
+  }
+
+  private @Nullable Inode named(@Nullable Entry entry) {
+    return entry == null ? null : inodes.of(entry);
+  }
+
+  private void moved(@Nullable Inode inode, long parent) {
+    if (inode != null && inodes.find(parent) instanceof Directory to) {
+      List<Quota> entered = quotas.chain(quotas.within(to));
+      entered.removeAll(quotas.chain(inode.quota));
+      if (entered.stream().anyMatch(quota -> quota.maxBytes != 0)) {
+        entering.add(inode);
+      }
+    }
+  }
+
+  private void given(SetAttributes change) {
+    Inode inode = change.hasUid() ? inodes.find(change.getInode()) : null;
+    if (inode != null && !inode.isDirectory() && quotas.limitBytes(0, change.getUid())) {
+      entering.add(inode);
+    }
+  }
+
+  public boolean isEmpty() {
+    return entering.isEmpty();
+  }
+
+  public boolean hasDirectory() {
+    return entering.stream().anyMatch(Inode::isDirectory);
+  }
+
+  /** The files among and below them whose memory only their primaries know, with these hosts. */
+  public Map<Long, List<NodeId>> unmeasured() {
+    Map<Long, List<NodeId>> files = new LinkedHashMap<>();
+    Deque<Inode> next = new ArrayDeque<>(entering);
+    while (!next.isEmpty()) {
+      Inode inode = next.remove();
+      if (inode instanceof Directory directory) {
+        directory.visitAfter(0, entry -> next.add(inodes.of(entry)));
+      } else if (quotas.isUnmeasured(inode)) {
+        files.put(inode.id, inode.layout().primaries());
+      }
+    }
+    return files;
+  }
+}
