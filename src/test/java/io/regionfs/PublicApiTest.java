@@ -43,6 +43,23 @@ class PublicApiTest {
         .containsAll(released.subList(1, released.size()));
   }
 
+  @Test
+  void theChangelogAndTheManualNameThisVersionAndTheLastRelease() throws IOException {
+    List<String> headings =
+        Files.readAllLines(Path.of("CHANGELOG.md")).stream()
+            .filter(line -> line.startsWith("## "))
+            .map(line -> line.substring("## ".length()))
+            .toList();
+    String last = Files.readAllLines(RELEASED).get(0).substring(VERSION.length());
+    if (last.equals(version())) {
+      assertThat(headings).startsWith(last);
+    } else {
+      assertThat(headings).startsWith(version() + " (unreleased)", last);
+    }
+    assertThat(Files.readString(Path.of("docs/library.md")))
+        .contains("<version>" + version() + "</version>", "regionfs-" + version() + "-all.jar");
+  }
+
   private static String version() throws IOException {
     Matcher own =
         Pattern.compile("<artifactId>regionfs</artifactId>\\s*<version>([^<]+)</version>")
