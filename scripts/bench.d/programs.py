@@ -170,7 +170,7 @@ def append_beside_tail(written: Path, followed: Path, seconds: float, scratch: P
 
 
 def follow(one: Path, two: Path, scratch: Path) -> dict[str, float]:
-    """The home of the file is host 1. The writer runs alone and beside tail in turn; the ratio is the median of the turns."""
+    """The home of the file is host 1. The writer runs alone and beside tail in turn."""
     figures = {}
     for name, writer, reader in (("home", one, two), ("far", two, one)):
         rates: dict[bool, list[float]] = {False: [], True: []}
@@ -179,7 +179,6 @@ def follow(one: Path, two: Path, scratch: Path) -> dict[str, float]:
             rates[beside].append(
                 append_beside_tail(writer / "log", reader / "log", 1, scratch) if beside else append(writer / "log", 1))
             (one / "log").unlink()
-        figures[f"{name}_ratio"] = statistics.median(beside / alone for beside, alone in zip(rates[True], rates[False]))
         figures[f"{name}_alone"], figures[f"{name}_beside"] = statistics.median(rates[False]), statistics.median(rates[True])
     return figures
 

@@ -12,8 +12,8 @@
  *             scan           as load, block after block, none of which is in memory
  *
  * --direct opens the files with O_DIRECT.
- * A file's size is a power of two. JOBS threads each open it. Prints, in JSON, medians: of the ratios of both rates in a
- * pair of slices; of operations per second; and the 50th percentile of an operation's microseconds, of both and as a ratio.
+ * A file's size is a power of two. JOBS threads each open it. Prints, in JSON, the medians over the slices of both kinds:
+ * of operations per second, and of the 50th percentile of an operation's microseconds.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -194,7 +194,6 @@ int main(int argc, char **argv) {
     argc--;
   }
   static struct side measured, baseline;
-  static double rates[MOST_SLICES], times[MOST_SLICES];
   if (argc != 9) {
     fprintf(stderr, "usage: %s JOBS SLICES MILLISECONDS BLOCK OPERATION FILE OPERATION FILE\n", argv[0]);
     return 2;
@@ -211,13 +210,9 @@ int main(int argc, char **argv) {
     struct side *first = i % 2 ? &measured : &baseline;
     measure(first, slice);
     measure(first == &measured ? &baseline : &measured, slice);
-    rates[slice] = measured.rates[slice] / baseline.rates[slice];
-    times[slice] = measured.medians[slice] / baseline.medians[slice];
   }
   size_t count = (size_t)slices;
-  printf("{\"ratio\": %.4f, \"per_s\": %.1f, \"baseline_per_s\": %.1f, ", median(rates, count), median(measured.rates, count),
-         median(baseline.rates, count));
-  printf("\"time_ratio\": %.4f, \"p50_us\": %.3f, \"baseline_p50_us\": %.3f}\n", median(times, count),
-         median(measured.medians, count), median(baseline.medians, count));
+  printf("{\"per_s\": %.1f, \"baseline_per_s\": %.1f, ", median(measured.rates, count), median(baseline.rates, count));
+  printf("\"p50_us\": %.3f, \"baseline_p50_us\": %.3f}\n", median(measured.medians, count), median(baseline.medians, count));
   return 0;
 }

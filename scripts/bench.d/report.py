@@ -2,7 +2,7 @@
 
     report.py DIRECTORY ROUNDS ELECTION-TIMEOUT-SECONDS JSON-FILE|""
 
-A part that did not run has left nothing, and its rows are missing.
+A part that did not run has left nothing, and its rows are missing. A ratio is the quotient of the medians that stand beside it.
 """
 import json
 import os
@@ -48,6 +48,15 @@ def fio_p50(name, kind="read"):
     return median_of(lambda r: loaded(f"{name}.{r}")["jobs"][0][kind]["clat_ns"]["percentile"]["50.000000"] / 1e3)
 
 
+def of_rates(measured):
+    """The ratio of what random_io has printed."""
+    return measured["per_s"] / measured["baseline_per_s"]
+
+
+def of_times(measured):
+    return measured["p50_us"] / measured["baseline_p50_us"]
+
+
 def transfers():
     read, from_home = fio("read", "read"), iperf("iperf_from_home")
     write, to_home = fio("write", "write"), iperf("iperf_to_home")
@@ -69,12 +78,13 @@ def transfers():
 def library():
     measured = loaded("library")
     figures["library_read_4k"] = {
-        "ratio": measured["to_fabric"], "at_most": 1.15, "p50_us": measured["region_us"],
+        "ratio": measured["region_us"] / measured["fabric_us"], "at_most": 1.15, "p50_us": measured["region_us"],
         "fabric_read_p50_us": measured["fabric_us"], "allocated_bytes": measured["allocated"]}
     figures["library_mount_4k"] = {
-        "ratio": measured["to_mount"], "at_least": 2, "mount_p50_us": measured["mount_us"]}
+        "ratio": measured["mount_us"] / measured["region_us"], "at_least": 2, "mount_p50_us": measured["mount_us"],
+        "region_p50_us": measured["region_us"]}
     figures["library_64_threads"] = {
-        "ratio": measured["threads_to_fabric"], "at_least": 0.9, "per_s": measured["region_per_s"],
+        "ratio": measured["region_per_s"] / measured["fabric_per_s"], "at_least": 0.9, "per_s": measured["region_per_s"],
         "fabric_per_s": measured["fabric_per_s"]}
 
 
@@ -100,13 +110,13 @@ def pool():
     def compared(name, target):
         measured = loaded(f"pool.{name}")
         figures[name] = {
-            "ratio": measured["ratio"], "at_least": target, "per_s": measured["per_s"],
+            "ratio": of_rates(measured), "at_least": target, "per_s": measured["per_s"],
             "plain_per_s": measured["baseline_per_s"]}
 
     compared("copies_read_4k", 0.95)
     measured = loaded("pool.copies_write_4k")
     figures["copies_write_4k"] = {
-        "ratio": measured["time_ratio"], "at_most": 1.5, "p50_us": measured["p50_us"],
+        "ratio": of_times(measured), "at_most": 1.5, "p50_us": measured["p50_us"],
         "plain_p50_us": measured["baseline_p50_us"]}
     compared("copies_read_1m", 0.95)
     compared("copies_write_1m", 0.45)
@@ -155,7 +165,7 @@ def sealed():
         for block in ("4k", "1m"):
             measured = loaded(f"sealed.{operation}_{block}")
             figures[f"sealed_{operation}_{block}"] = {
-                "ratio": measured["ratio"], "at_least": 0.95, "per_s": measured["per_s"],
+                "ratio": of_rates(measured), "at_least": 0.95, "per_s": measured["per_s"],
                 "tmpfs_per_s": measured["baseline_per_s"]}
 
 
@@ -172,7 +182,7 @@ def encryption():
     rates = loaded("encryption")
     for operation in ("calls", "read_4k", "read_1m"):
         for kind in ("secret", "encrypted"):
-            row = {"ratio": rates[f"{operation}_{kind}_ratio"]}
+            row = {"ratio": rates[f"{operation}_{kind}"] / rates[f"{operation}_plain"]}
             if kind == "secret":
                 row["at_least"] = 0.95
             row |= {"per_s": rates[f"{operation}_{kind}"], "plain_per_s": rates[f"{operation}_plain"]}
@@ -184,14 +194,14 @@ def mapping():
         for block in ("4k", "1m"):
             measured = loaded(f"mapping.{operation}_{block}")
             figures[f"home_{operation}_{block}"] = {
-                "ratio": measured["ratio"], "at_least": 0.9, "per_s": measured["per_s"],
+                "ratio": of_rates(measured), "at_least": 0.9, "per_s": measured["per_s"],
                 "tmpfs_per_s": measured["baseline_per_s"], "p50_us": measured["p50_us"],
                 "tmpfs_p50_us": measured["baseline_p50_us"]}
     fault, scan = loaded("mapping.fault"), loaded("mapping.scan")
     figures["mapped_fault_4k"] = {
-        "ratio": fault["time_ratio"], "at_most": 1.5, "p50_us": fault["p50_us"], "read_p50_us": fault["baseline_p50_us"]}
+        "ratio": of_times(fault), "at_most": 1.5, "p50_us": fault["p50_us"], "read_p50_us": fault["baseline_p50_us"]}
     figures["mapped_scan"] = {
-        "ratio": scan["ratio"], "at_least": 0.7, "MB_per_s": scan["per_s"] * 1.048576,
+        "ratio": of_rates(scan), "at_least": 0.7, "MB_per_s": scan["per_s"] * 1.048576,
         "read_MB_per_s": scan["baseline_per_s"] * 1.048576}
 
 
@@ -204,17 +214,17 @@ def transport():
         for jobs in (1, 4):
             measured = {way: loaded(f"transport.{operation}.{jobs}.{way}") for way in ways}
             figures[f"requests_{operation}_{jobs}"] = {
-                "ratio": measured[chosen]["ratio"], **({"at_least": 1.5} if jobs > 1 else {}), "auto": chosen,
-                **{f"{way}_ratio": one["ratio"] for way, one in measured.items()},
+                "ratio": of_rates(measured[chosen]), **({"at_least": 1.5} if jobs > 1 else {}), "auto": chosen,
+                **{f"{way}_ratio": of_rates(one) for way, one in measured.items()},
                 **{f"{way}_per_s": one["per_s"] for way, one in measured.items()},
-                "libfuse2_per_s": statistics.median([one["baseline_per_s"] for one in measured.values()])}
+                "libfuse2_per_s": measured[chosen]["baseline_per_s"]}
         of_default = loaded(f"transport.{operation}.4.default")
         figures[f"default_{operation}_4"] = {
-            "ratio": of_default["ratio"], "at_least": 1.5, "per_s": of_default["per_s"],
+            "ratio": of_rates(of_default), "at_least": 1.5, "per_s": of_default["per_s"],
             "libfuse2_per_s": of_default["baseline_per_s"]}
     # As the node chooses: one and several callers count alike.
     score = {way: statistics.geometric_mean(
-        [loaded(f"transport.{operation}.{jobs}.{way}")["ratio"] for operation in ("read", "write") for jobs in (1, 4)])
+        [of_rates(loaded(f"transport.{operation}.{jobs}.{way}")) for operation in ("read", "write") for jobs in (1, 4)])
         for way in ways}
     figures["requests_auto"] = {
         "ratio": score[chosen] / max(score.values()), "at_least": 0.9, "auto": chosen, "best": max(score, key=score.get)}
@@ -225,9 +235,8 @@ def stat(name):
         with open(path(f"{name}.{r}")) as file:
             return [float(word) for word in file.read().split()]
 
-    return {
-        "ratio": median_of(lambda r: pair(r)[0] / pair(r)[1]), "at_most": 1.3,
-        "p50_us": median_of(lambda r: pair(r)[0]), "libfuse3_p50_us": median_of(lambda r: pair(r)[1])}
+    ours, theirs = (median_of(lambda r, side=side: pair(r)[side]) for side in (0, 1))
+    return {"ratio": ours / theirs, "at_most": 1.3, "p50_us": ours, "libfuse3_p50_us": theirs}
 
 
 def fail_over():
@@ -255,8 +264,8 @@ def rdma(device):
     def ratio_and_medians(name, key):
         """Of the data path by the program in C, measured right after each other; and the medians of all."""
         measured = {program: [answer[key] for answer in answers] for program, answers in loaded(name).items()}
-        ratio = statistics.median([java / c for java, c in zip(measured["java"], measured["c"])])
-        return ratio, {program: statistics.median(values) for program, values in measured.items()}
+        medians = {program: statistics.median(values) for program, values in measured.items()}
+        return medians["java"] / medians["c"], medians
 
     for operation in ("read", "write"):
         ratio, p50 = ratio_and_medians(f"rdma/{device}/{operation}_4k", "p50Micros")
@@ -286,9 +295,9 @@ def key_values():
             with open(path(f"store.{clients}.{r}")) as file:
                 return float(file.read().split()[0])
 
+        ours, theirs = median_of(store), median_of(lambda r: redis(clients, r))
         figures[f"key_value_gets_{clients}"] = {
-            "ratio": median_of(lambda r: store(r) / redis(clients, r)), "at_least": 2, "per_s_and_client": median_of(store),
-            "redis_per_s_and_client": median_of(lambda r: redis(clients, r))}
+            "ratio": ours / theirs, "at_least": 2, "per_s_and_client": ours, "redis_per_s_and_client": theirs}
 
 
 def line(text, cells, met=""):
@@ -330,9 +339,9 @@ def programs():
         figures[f"programs_{key}"] = {"ratio": ratio, "at_least": target, "of_tmpfs": of_tmpfs, **values}
         table_row(text, values.values(), of_tmpfs, ratio, target)
     for key, text in (("home", "at the home"), ("far", "on another host")):
-        ratio, beside, alone = (
-            median_of(lambda r: loaded(f"programs/regionfs.follow.{r}")[f"{key}_{figure}"])
-            for figure in ("ratio", "beside", "alone"))
+        beside, alone = (
+            median_of(lambda r: loaded(f"programs/regionfs.follow.{r}")[f"{key}_{figure}"]) for figure in ("beside", "alone"))
+        ratio = beside / alone
         figures[f"programs_tail_{key}"] = {"ratio": ratio, "at_least": 0.9, "per_s": beside, "alone_per_s": alone}
         table_row(f"appends {text} beside tail -f, per s", [beside] + [None] * len(shared), None, ratio, 0.9)
 

@@ -53,24 +53,24 @@ SECTIONS = (
     Section("sealed", "Sealed files", {
         "sealed_8_hosts": "8 hosts read one sealed file over 400 Mbit/s, time to one host",
         "sealed_home_sends": "bytes that the home sends meanwhile, to the file's size",
-        **{f"sealed_{kind}_{block}": f"{text.format(size)} of a prefetched file, rate to tmpfs"
+        **{f"sealed_{kind}_{block}": f"{text.format(size)} of a prefetched file, rate to tmpfs with huge pages"
            for kind, text in (("read", "`pread` of {}"), ("load", "copy {} from a mapping")) for block, size in BLOCKS.items()}}),
     Section("origin", "A cache in front of a directory", {
         "origin_first_epoch": "first epoch over a cached data set, rate to its origin with 5 ms latency",
         "origin_later_epochs": "later epochs over a cached data set, rate to tmpfs",
         "origin_loop_hits": "loop over 1.5 times the cluster's memory, bytes found in memory to all bytes"}),
-    Section("evict", "Directories that make room", {
+    Section("evict", "Eviction", {
         "evict_full_pool": "write files of 1 MiB while all memory is full, rate to an empty directory",
         "evict_full_quota": "write files of 1 MiB while the quota is full, rate to an empty directory"}),
     Section("transfers", "Reading and writing another host's file", {
         "sequential_read": "sequential remote reads, throughput to `iperf3`",
         "sequential_read_direct": "the same with `O_DIRECT`",
         "sequential_write": "sequential remote writes, throughput to `iperf3`",
-        "random_read_4k": "random read of 4 KiB, time to a local read plus a bare RDMA read",
+        "random_read_4k": "random remote read of 4 KiB with `O_DIRECT`, time to a local read plus a bare RDMA read",
         "truncate_1TiB": "truncate a file to 1 TiB",
         "idle_node": "memory of an idle node"}),
     Section("mapping", "Local files and mappings", {
-        **{f"home_{kind}_{block}": f"{text.format(size)}, rate to tmpfs"
+        **{f"home_{kind}_{block}": f"{text.format(size)}, rate to tmpfs with huge pages"
            for kind, text in (("read", "local `pread` of {}"), ("write", "local `pwrite` of {}"),
                               ("load", "copy {} from a local mapping"), ("store", "copy {} to a local mapping"))
            for block, size in BLOCKS.items()},

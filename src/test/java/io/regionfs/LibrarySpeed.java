@@ -175,34 +175,19 @@ final class LibrarySpeed {
           found[i][round] = now[i];
         }
       }
-      double[] ratios = {
-        median(ratios(found[1], found[0])),
-        median(ratios(found[2], found[1])),
-        median(ratios(found[4], found[3]))
-      };
       System.out.printf(
           Locale.ROOT,
           "{\"fabric_us\": %.2f, \"region_us\": %.2f, \"mount_us\": %.2f, \"fabric_per_s\": %.0f,"
-              + " \"region_per_s\": %.0f, \"to_fabric\": %.3f, \"to_mount\": %.3f,"
-              + " \"threads_to_fabric\": %.3f, \"allocated\": %.2f}%n",
+              + " \"region_per_s\": %.0f, \"allocated\": %.2f}%n",
           median(found[0]),
           median(found[1]),
           median(found[2]),
           median(found[3]),
           median(found[4]),
-          ratios[0],
-          ratios[1],
-          ratios[2],
           allocatedBytes(buffer));
     } finally {
       threads.shutdownNow();
     }
-  }
-
-  private static double[] ratios(double[] above, double[] below) {
-    double[] result = new double[above.length];
-    Arrays.setAll(result, i -> above[i] / below[i]);
-    return result;
   }
 
   private static double median(double[] values) {

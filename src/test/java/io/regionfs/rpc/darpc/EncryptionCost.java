@@ -127,19 +127,10 @@ public final class EncryptionCost {
     rates.computeIfAbsent(name, key -> new ArrayList<>()).add(perSecond);
   }
 
-  /** The median rate of each kind, and the median of its ratios to plain in the same round. */
+  /** The median rate of each kind. */
   private String json() {
     Map<String, Double> figures = new LinkedHashMap<>();
-    rates.forEach(
-        (name, values) -> {
-          figures.put(name, median(values));
-          List<Double> plain = rates.get(name.substring(0, name.lastIndexOf('_')) + "_plain");
-          List<Double> ratios = new ArrayList<>();
-          for (int i = 0; i < values.size() && plain != null; i++) {
-            ratios.add(values.get(i) / plain.get(i));
-          }
-          figures.put(name + "_ratio", median(ratios));
-        });
+    rates.forEach((name, values) -> figures.put(name, median(values)));
     return figures.entrySet().stream()
         .map(one -> String.format(Locale.ROOT, "\"%s\": %.3f", one.getKey(), one.getValue()))
         .collect(Collectors.joining(", ", "{", "}"));
