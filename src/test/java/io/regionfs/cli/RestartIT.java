@@ -120,6 +120,7 @@ class RestartIT {
     assertThat(mounts.node(mnt).pid()).isNotEqualTo(first);
     assertThat(mnt.resolve("f")).hasContent("kept");
     mounts.discard(mnt).succeeded();
+    mounts.shell.run("rm", "-r", java).succeeded(); // JUnit would warn of each link
   }
 
   @Test
