@@ -1,4 +1,4 @@
-"""Fills the memory of all hosts with one file, which so goes on in further parts, and checks it through another mount.
+"""Fills the memory of all hosts with one file, which so spills over, and checks it through another mount.
 
 usage: filler.py FILE SAME_FILE_IN_ANOTHER_MOUNT
 

@@ -30,6 +30,6 @@ public record CacheUse(
    */
   public static final String ORIGIN = "origin";
 
-  /** A directory that makes room. */
+  /** A directory with eviction. */
   public static final String EVICTING = "evicting";
 }

@@ -256,6 +256,6 @@ final class FurtherPart {
   }
 
   private static FsException refusal(String why) {
-    return new FsException(Errno.ENOSPC, "the file gets no further part: " + why);
+    return new FsException(Errno.ENOSPC, "the file cannot spill over: " + why);
   }
 }

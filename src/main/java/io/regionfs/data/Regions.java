@@ -58,7 +58,7 @@ public interface Regions extends AutoCloseable {
    */
   @MustBeClosed
   default Region beginPart(InodeId inode, NodeId host, long layoutVersion, long bytes) {
-    throw new FsException(Errno.EOPNOTSUPP, "files get no further parts here");
+    throw new FsException(Errno.EOPNOTSUPP, "files do not spill over here");
   }
 
   /** As {@link #open(InodeId, NodeId, boolean)}, for all parts of a file. */

@@ -183,7 +183,7 @@ final class Failover {
       return file;
     }
     if (System.nanoTime() - pending.since() < PENDING_NANOS) {
-      throw new FsException(Errno.EBUSY, "this host is getting a further part of file " + inode);
+      throw new FsException(Errno.EBUSY, "this host is getting the spill-over of file " + inode);
     }
     return steps.fence(inode);
   }

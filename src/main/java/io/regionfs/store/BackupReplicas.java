@@ -70,7 +70,7 @@ public final class BackupReplicas {
   synchronized void make(InodeId inode, long number, NodeId home) {
     Held former = copies.get(inode);
     if (former != null && former.pendingVersion() != 0) {
-      throw new FsException(Errno.EBUSY, "this host is getting a further part of file " + inode);
+      throw new FsException(Errno.EBUSY, "this host is getting the spill-over of file " + inode);
     }
     drop(inode);
     RegionSlot slot = slots.occupy(inode, clock.instant());
