@@ -77,11 +77,11 @@ SECTIONS = (
         "mapped_fault_4k": "page fault on a remote file, time to a `pread`",
         "mapped_scan": "scan a remote mapping, throughput to `pread`"}),
     Section("pool", "Replication, striping, quotas and moves", {
-        "copies_read_4k": "2 replicas: reads of 4 KiB, rate",
-        "copies_write_4k": "2 replicas: write of 4 KiB, time",
-        "copies_read_1m": "2 replicas: reads of 1 MiB, rate",
-        "copies_write_1m": "2 replicas: writes of 1 MiB, rate",
-        **{f"copies_{step}_small": f"2 replicas: {text}, files of 4 KiB, rate" for step, text in SMALL_FILE_STEPS.items()},
+        "copies_read_4k": "2 copies: reads of 4 KiB, rate",
+        "copies_write_4k": "2 copies: write of 4 KiB, time",
+        "copies_read_1m": "2 copies: reads of 1 MiB, rate",
+        "copies_write_1m": "2 copies: writes of 1 MiB, rate",
+        **{f"copies_{step}_small": f"2 copies: {text}, files of 4 KiB, rate" for step, text in SMALL_FILE_STEPS.items()},
         **{f"stripes_{kind}_{row}": f"2 stripes: {kind}s of 1 MiB{links}, rate"
            for row, links in (("1m", ""), ("link", " over links of 1.6 Gbit/s")) for kind in ("read", "write")},
         **{f"quota_{step}_small": f"quota: {text}, files of 4 KiB, rate" for step, text in SMALL_FILE_STEPS.items()},

@@ -84,7 +84,7 @@ public final class CacheCalls {
   private CompletableFuture<CacheReply> want(WantRange range) {
     CachedReplica replica = cached.find(new InodeId(range.getReplica().getInode()));
     if (replica == null || replica.number() != range.getReplica().getNumber()) {
-      throw new FsException(Errno.EIO, "the replica was evicted");
+      throw new FsException(Errno.EIO, "the cached copy was evicted");
     }
     long offset = range.getOffset();
     if (offset < 0
@@ -106,7 +106,7 @@ public final class CacheCalls {
   private static CacheReply ready(CachedReplica replica, @Nullable Throwable failure) {
     if (failure != null || replica.isEvicted()) {
       throw new FsException(
-          Errno.EIO, failure == null ? "the replica was evicted" : failure.toString());
+          Errno.EIO, failure == null ? "the cached copy was evicted" : failure.toString());
     }
     return CacheReply.newBuilder().setReady(true).setWhole(replica.isWhole()).build();
   }

@@ -43,7 +43,7 @@ final class FetchThreads implements AutoCloseable {
     try {
       for (ExecutorService pool : pools) {
         if (!pool.awaitTermination(10, TimeUnit.SECONDS)) {
-          LOG.warn("cached replicas are still being fetched");
+          LOG.warn("cached copies are still being fetched");
         }
       }
     } catch (InterruptedException e) {

@@ -103,9 +103,9 @@ final class ReplicaAudit implements AutoCloseable {
     try {
       task.run();
     } catch (FsException e) {
-      LOG.debug("Cached replicas are looked after again soon: {}", e.getMessage());
+      LOG.debug("Cached copies are looked after again soon: {}", e.getMessage());
     } catch (RuntimeException e) {
-      LOG.error("Cached replicas are looked after again soon", e);
+      LOG.error("Cached copies are looked after again soon", e);
     }
   }
 

@@ -154,7 +154,7 @@ final class Restores {
       boolean overtaken = e.errno() == Errno.ESTALE || e.errno() == Errno.ENOENT;
       if (!overtaken && failed.add(replica)) {
         LOG.warn(
-            "File {} is lost but for cached replicas, and this host cannot become its home yet: {}",
+            "File {} is lost but for cached copies, and this host cannot become its home yet: {}",
             replica.inode(),
             e.getMessage());
       }
@@ -176,7 +176,7 @@ final class Restores {
         };
     memory.cached().replaceByRegion(replica, () -> becomeHome(file, claim));
     failed.remove(replica);
-    LOG.info("This host has restored file {} from its cached replica", file.inode());
+    LOG.info("This host has restored file {} from its cached copy", file.inode());
   }
 
   private void becomeHome(Attributes file, Consumer<LentRegion> claim) {

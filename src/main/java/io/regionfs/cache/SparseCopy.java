@@ -41,7 +41,7 @@ final class SparseCopy {
         long offset = CachedReplica.startOf(piece);
         if (Thread.currentThread().isInterrupted()
             || !replica.read(offset, replica.lengthOf(piece), buffer)) {
-          throw new FsException(Errno.ESTALE, "the cached replica is gone");
+          throw new FsException(Errno.ESTALE, "the cached copy is gone");
         }
         copy.writeData(offset, buffer, replica.lengthOf(piece));
       }

@@ -42,7 +42,7 @@ final class CacheText {
           count(cache.evictions()),
           count(cache.expired()),
           count(cache.lost()),
-          Objects.requireNonNullElse(cache.directory(), "cached replicas"));
+          Objects.requireNonNullElse(cache.directory(), "cached copies"));
     }
     return table;
   }

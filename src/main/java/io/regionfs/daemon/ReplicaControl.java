@@ -75,10 +75,10 @@ final class ReplicaControl {
         return refusal("it is down: see 'regionfs host list'");
       }
       if (!node.knowsLayouts()) {
-        return refusal("it keeps no cached replicas: upgrade RegionFS there first");
+        return refusal("it keeps no cached copies: upgrade RegionFS there first");
       }
       if (!node.isLender()) {
-        return refusal("it lends no memory, so it keeps no cached replicas");
+        return refusal("it lends no memory, so it keeps no cached copies");
       }
       return new ReplicaMessages.Report(
           "",

@@ -211,7 +211,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     checkAccess(call, access);
     CacheCalls known = cache;
     if (known == null) {
-      throw new FsException(Errno.EOPNOTSUPP, "this host keeps no cached replicas");
+      throw new FsException(Errno.EOPNOTSUPP, "this host keeps no cached copies");
     }
     return known.answer(call.getCache());
   }

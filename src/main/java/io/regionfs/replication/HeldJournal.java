@@ -98,7 +98,7 @@ final class HeldJournal {
   }
 
   static FsException closed() {
-    return new FsException(Errno.ESTALE, "the replica of the journal is closed");
+    return new FsException(Errno.ESTALE, "the copy of the journal is closed");
   }
 
   /** Where the node writes. ESTALE unless the journal is open. */

@@ -91,7 +91,7 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
     try {
       Uninterrupted.run(() -> writers.add(new JournalWriter(others, homes.self(), host, id)));
     } catch (FsException e) {
-      LOG.debug("Node {} takes no replica of the journal: {}", host, e.getMessage());
+      LOG.debug("Node {} takes no copy of the journal: {}", host, e.getMessage());
       avoided.put(host, System.nanoTime());
     }
   }

@@ -143,7 +143,7 @@ final class JournalWriter {
         try {
           send(takeWaiting());
         } catch (FsException e) {
-          LOG.info("Node {} has no replica of the journal any more: {}", host, e.getMessage());
+          LOG.info("Node {} has no copy of the journal any more: {}", host, e.getMessage());
           ended = true;
         }
       }

@@ -158,7 +158,7 @@ public final class CachedReplicas implements AutoCloseable {
     try {
       return findOrCreate(file, ticket, cached, evicted);
     } catch (IOException | FsException e) {
-      LOG.warn("File {} gets no cached replica: {}", file.inode(), e.getMessage());
+      LOG.warn("File {} gets no cached copy: {}", file.inode(), e.getMessage());
       return null;
     } finally {
       evicted.forEach(this::free);
@@ -287,7 +287,7 @@ public final class CachedReplicas implements AutoCloseable {
         leaving.remove(replica.inode());
       }
     } catch (FsException e) {
-      LOG.warn("The cached replica of file {} stays in memory: {}", replica.inode(), e.detail());
+      LOG.warn("The cached copy of file {} stays in memory: {}", replica.inode(), e.detail());
     }
   }
 
@@ -302,7 +302,7 @@ public final class CachedReplicas implements AutoCloseable {
 
   void failed(CachedReplica replica, FsException why) {
     if (evict(replica)) {
-      LOG.warn("File {} gets no cached replica: {}", replica.inode(), why.getMessage());
+      LOG.warn("File {} gets no cached copy: {}", replica.inode(), why.getMessage());
     }
   }
 
@@ -337,7 +337,7 @@ public final class CachedReplicas implements AutoCloseable {
       countHeld();
       boolean unused = reclaim();
     } catch (IOException | RuntimeException e) {
-      LOG.warn("Cached replicas are not trimmed now", e);
+      LOG.warn("Cached copies are not trimmed now", e);
     }
   }
 
@@ -401,7 +401,7 @@ public final class CachedReplicas implements AutoCloseable {
     trimmer.shutdown();
     try {
       if (!trimmer.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("a cached replica is still being evicted");
+        LOG.warn("a cached copy is still being evicted");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

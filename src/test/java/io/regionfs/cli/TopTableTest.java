@@ -76,7 +76,7 @@ class TopTableTest {
   void cachesHaveHitRatesAndHotFilesTheirHosts() {
     assertThat(texts(TopTable.Order.NAME, false, 0))
         .anySatisfy(line -> assertThat(line).containsSubsequence("199", "99%", "12", "/cc"))
-        .anySatisfy(line -> assertThat(line).endsWith("cached replicas"))
+        .anySatisfy(line -> assertThat(line).endsWith("cached copies"))
         .anySatisfy(line -> assertThat(line).containsSubsequence("b +2 cached", "inode 6"));
   }
 

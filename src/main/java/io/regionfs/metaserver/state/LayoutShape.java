@@ -25,7 +25,7 @@ final class LayoutShape {
     List<NodeId> hosts = layout.hosts();
     require(
         !hosts.contains(NodeId.NONE) && new HashSet<>(hosts).size() == hosts.size(),
-        "each replica needs a host of its own");
+        "each copy needs a host of its own");
   }
 
   /** Whole components may be added or dropped at the end. No other offset changes its part. */

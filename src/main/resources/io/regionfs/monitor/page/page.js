@@ -136,7 +136,7 @@ function showHost(card, host) {
     const {rate, meanMicros} = host[kind];
     line(`${Format.count(rate)} ${kind}/s`, `${Format.bytes(bytes)}/s`, rate > 0 && Format.time(meanMicros));
   }
-  if (host.cachedFiles > 0) line(Format.of(host.cachedFiles, 'cached replica'), Format.bytes(host.cachedBytes));
+  if (host.cachedFiles > 0) line(Format.of(host.cachedFiles, 'cached copy', 'cached copies'), Format.bytes(host.cachedBytes));
   if (host.passthroughFiles > 0) line(`${Format.of(host.passthroughFiles, 'file')} open by passthrough`);
 }
 
@@ -146,7 +146,7 @@ function showCaches(caches) {
   rows.replaceChildren();
   caches.forEach((cache) => {
     const row = add(rows, 'tr');
-    add(add(row, 'td'), 'bdi', '', cache.directory === null ? 'cached replicas' : visible(cache.directory));
+    add(add(row, 'td'), 'bdi', '', cache.directory === null ? 'cached copies' : visible(cache.directory));
     const opens = cache.hits + cache.misses;
     add(row, 'td', '', opens === 0 ? '-' : `${Math.floor((100 * cache.hits) / opens)}%`);
     const count = (value) => add(row, 'td', '', value === null ? '-' : Format.count(value));
