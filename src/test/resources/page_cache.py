@@ -12,6 +12,7 @@ import time
 import urllib.request
 
 PAGE = 4096
+KERNEL = tuple(map(int, re.findall(r'\d+', os.uname().release)[:2]))
 name, there, here, node = sys.argv[1:]
 
 
@@ -104,7 +105,7 @@ def only_writer():
         fcntl.lockf(fd, fcntl.LOCK_SH)
         assert whole(fd) == data
         fcntl.lockf(fd, fcntl.LOCK_UN)
-    free(read_under_lock if tuple(map(int, re.findall(r'\d+', os.uname().release)[:2])) >= (6, 11) else lambda: whole(fd))
+    free(read_under_lock if KERNEL >= (6, 11) else lambda: whole(fd))
     direct, other = os.open(here, os.O_WRONLY), None
     for step in range(60):
         other = os.open(there, os.O_RDWR) if step == 20 else other
@@ -136,7 +137,7 @@ def streamed():
     for at in range(0, 20 << 20, 1 << 20):
         os.pwrite(fd, b's' * (1 << 20), at)
     assert whole(fd) == b's' * (16 << 20)
-    assert not is_cached(os.open(here, os.O_RDWR))
+    assert is_cached(os.open(here, os.O_RDWR)) == (KERNEL < (6, 6))  # there it could not be mapped otherwise
 
 
 def stores_after_writes():
@@ -191,6 +192,20 @@ def copied_at_home():
     while os.copy_file_range(source, target, 1 << 30):
         pass
     assert whole(target) == b'old and new'
+
+
+def copied_to_another_mount():
+    """The kernel sends no request for such a copy, nor for one that begins at the end that it knows."""
+    with open(there, 'wb') as file:
+        file.write(b'x' * 400000)
+    source, target = os.open(there, os.O_RDONLY), os.open(here + '.copy', os.O_RDWR | os.O_CREAT)
+    for text in b'y' * 300001, b'z':
+        os.write(os.open(here, os.O_WRONLY | os.O_APPEND), text)
+        if KERNEL < (6, 9):  # no passthrough
+            os.fstat(source)
+        while os.copy_file_range(source, target, 1 << 30):
+            pass
+        assert whole(target) == whole(source)
 
 
 def beside_readers(first, change, is_right):

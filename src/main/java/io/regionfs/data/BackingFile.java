@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import java.time.Instant;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,13 @@ public interface BackingFile extends AutoCloseable {
   default boolean metFullMemory() {
     return false;
   }
+
+  /**
+   * Until {@link #close}, the listener gets the size after each change that may have extended the
+   * file and that the kernel did not make itself. It is called before that change is acknowledged,
+   * under the region's lock. It replaces an earlier listener.
+   */
+  default void onGrowth(LongConsumer listener) {}
 
   /** Does the same as {@link #close}, and returns {@link #readAt} from before. */
   default @Nullable Instant end() {

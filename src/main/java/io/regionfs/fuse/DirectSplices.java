@@ -65,6 +65,16 @@ final class DirectSplices implements AutoCloseable {
 
     private volatile boolean spliced;
 
+    private volatile boolean copied;
+
+    /**
+     * Whether the last pages were for copy_file_range(2) to another mount. The kernel sends only
+     * reads for that, and each call ends at the size that the kernel knows.
+     */
+    boolean areCopied() {
+      return copied;
+    }
+
     /**
      * Whether the thread that waited for the last pages was seen in a page fault, or not at all.
      */
@@ -114,6 +124,7 @@ final class DirectSplices implements AutoCloseable {
     pages.maybeMapped = pages.mapped || call.equals(SystemCall.HIDDEN);
     int descriptor = call.splicedFrom();
     pages.spliced = descriptor >= 0;
+    pages.copied = call.number() == SystemCall.COPY_FILE_RANGE;
     if (pages.spliced && pages.isToBeSet()) {
       readDirectly(thread, descriptor, in.node().value());
     }

@@ -150,6 +150,7 @@ final class FileHandlers implements AutoCloseable {
 
   private boolean sendOpened(Request in, Reply out, int at, Opened opened) {
     int id = opened.backing == null ? opened.inheritedId : passThrough.acquire(opened.backing);
+    followSize(opened, id);
     long handle = files.add(opened);
     boolean cached = opened.cache != null && opened.cache.isCached();
     records
@@ -166,6 +167,15 @@ final class FileHandlers implements AutoCloseable {
       release(handle); // the kernel knows no handle, so it will not release it
     }
     return sent;
+  }
+
+  private void followSize(Opened opened, int backingId) {
+    if (backingId != PassThrough.NONE && (opened.flags & LibC.O_WRONLY) == 0) {
+      BackingFile backing = opened.backing == null ? opened.file.backing() : opened.backing;
+      if (backing != null) {
+        passThrough.followSize(opened.inode, backing);
+      }
+    }
   }
 
   private static int served(Opened opened) {
@@ -215,6 +225,7 @@ final class FileHandlers implements AutoCloseable {
                   new DirectSplices.Pages(),
                   cache));
         });
+    handles.values().forEach(opened -> followSize(opened, opened.inheritedId));
     files.restore(handles, records.handles().lastHandleCount());
   }
 
@@ -268,6 +279,9 @@ final class FileHandlers implements AutoCloseable {
     long offset = in.offset(Read.OFFSET);
     if ((in.int32(Read.READ_FLAGS) & Read.HAS_LOCK_OWNER) != 0) {
       opened.beforeDirect(offset, length);
+      if (opened.pages.areCopied()) {
+        caches.pageCache().followSize(opened.inode, file, in.thread());
+      }
       file.read(offset, length, out.staging(), out);
     } else if (opened.cache != null && opened.cache.isCurrent()) {
       // A program that touches a mapping at random gets only the pages that it asks for.

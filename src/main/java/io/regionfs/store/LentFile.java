@@ -3,6 +3,7 @@ package io.regionfs.store;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.BackingFile;
 import java.time.Instant;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +35,13 @@ final class LentFile implements BackingFile {
   @Override
   public synchronized boolean metFullMemory() {
     return !closed && mode.metFullMemory();
+  }
+
+  @Override
+  public synchronized void onGrowth(LongConsumer listener) {
+    if (!closed) {
+      mode.onGrowth(listener);
+    }
   }
 
   /** Asks the file for its state only once. */

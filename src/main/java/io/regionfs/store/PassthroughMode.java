@@ -5,6 +5,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.posix.Memory;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,6 +50,8 @@ final class PassthroughMode {
 
   /** Whether the tmpfs was full before a program freed memory of this file. */
   private volatile boolean wasFull;
+
+  private volatile @Nullable LongConsumer growthListener;
 
   private PassthroughMode(
       RegionSlot slot, RegionMemory memory, PassthroughFile file, InstantSource clock) {
@@ -239,7 +242,17 @@ final class PassthroughMode {
 
   private long changed() {
     slot.modified(clock.instant());
-    return absorb();
+    long size = absorb();
+    LongConsumer listener = growthListener;
+    if (listener != null) {
+      listener.accept(size);
+    }
+    return size;
+  }
+
+  /** See {@link io.regionfs.data.BackingFile#onGrowth}. */
+  void onGrowth(@Nullable LongConsumer listener) {
+    growthListener = listener;
   }
 
   private boolean isKnown(long offset, long end) {

@@ -86,6 +86,7 @@ final class PassthroughTracker {
    *     it returns true
    */
   boolean end(PassthroughMode mode) {
+    mode.onGrowth(null);
     if (!lock.exclusiveIfAlive()) {
       mode.closeFile();
       return true;

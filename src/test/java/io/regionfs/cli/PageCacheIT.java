@@ -70,9 +70,10 @@ class PageCacheIT extends SharedCluster {
   }
 
   @Order(1)
-  @Test
-  void aCopyAtTheHomeIncludesWhatAnotherHostHasAppended() throws Exception {
-    run("copied_at_home");
+  @ParameterizedTest
+  @ValueSource(strings = {"copied_at_home", "copied_to_another_mount"})
+  void aCopyAtTheHomeIncludesWhatAnotherHostHasAppended(String program) throws Exception {
+    run(program);
   }
 
   @Order(1)

@@ -47,6 +47,7 @@ public final class PassThrough {
   private volatile boolean inherits;
 
   private final HandleRecords records;
+  private final SizeNotices sizes = new SizeNotices();
 
   @GuardedBy("this")
   private boolean warned;
@@ -126,6 +127,23 @@ public final class PassThrough {
     return NONE;
   }
 
+  /**
+   * Keeps the kernel's size of a file that it uses itself up to date, while other hosts extend it.
+   * copy_file_range(2) ends at that size, often without any request.
+   */
+  public void followSize(InodeId inode, BackingFile file) {
+    file.onGrowth(size -> raiseSize(inode, file, size));
+  }
+
+  /** No request is about the pages of such a file, so these notices wait for none. */
+  private synchronized void raiseSize(InodeId inode, BackingFile file, long size) {
+    Passed known = passed.getOrDefault(file, inherited.get(inode));
+    if (known != null && known.id != NONE && size > 0) {
+      sizes.send(channel, inode.value(), size);
+      sizes.dropPage(channel, inode.value(), size);
+    }
+  }
+
   /** Called when an open file is released, before it is closed. */
   public synchronized void release(BackingFile file) {
     Passed known = passed.get(file);
@@ -140,6 +158,7 @@ public final class PassThrough {
   private void close(int id) {
     channel.closeBacking(id);
     records.closedBacking(id);
+    sizes.close(); // frees its memory until the next notice
   }
 
   /**

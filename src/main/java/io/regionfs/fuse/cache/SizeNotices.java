@@ -2,6 +2,7 @@ package io.regionfs.fuse.cache;
 
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
+import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.util.Queue;
@@ -48,6 +49,23 @@ final class SizeNotices implements AutoCloseable {
       KernelNotifier.check(STORE, errno == EFAULT ? 0 : errno);
     } finally {
       free.add(mapping);
+    }
+  }
+
+  /** Drops the empty page that {@link #send} has left, of a file that has no other pages. */
+  void dropPage(FuseChannel channel, long inode, long size) {
+    Long known = free.poll();
+    long message = known == null ? map() : known;
+    try {
+      Memory.putInt(message + Header.LENGTH, InvalidInode.END);
+      Memory.putInt(message + Header.ERROR, KernelNotifier.INVAL_INODE);
+      Memory.putLong(message + Header.UNIQUE, 0);
+      Memory.putLong(message + InvalidInode.INODE, inode);
+      Memory.putLong(message + InvalidInode.OFFSET, size - 1);
+      Memory.putLong(message + InvalidInode.LENGTH, 1);
+      KernelNotifier.check(KernelNotifier.INVAL_INODE, channel.tell(message, InvalidInode.END));
+    } finally {
+      free.add(message);
     }
   }
 
