@@ -1,14 +1,15 @@
-"""Programs of SharedMappingsIT. Arguments: a function, and one new file as this host and as another one see it."""
+"""Programs of SharedMappingsIT. Arguments: a function, the mounts of this host and of another, and directories to run it in."""
 import errno
 import fcntl
 import mmap
 import os
 import re
+import sqlite3
 import sys
 
 PAGE = 4096
 SIZE = 40 * PAGE
-name, here, there = sys.argv[1:]
+name, own_mount, other_mount, *directories = sys.argv[1:]
 
 
 def whole(path):
@@ -130,4 +131,39 @@ def direct_descriptors():
         assert whole(there)[0] == mapping[0] > 0
 
 
-globals()[name]()
+def sealed():
+    data = os.urandom(SIZE)
+    with open(here, 'wb') as file:
+        file.write(data)
+    os.setxattr(here, 'user.regionfs.sealed', b'1')
+    for path in here, there:
+        assert mmap.mmap(os.open(path, os.O_RDONLY), SIZE, prot=mmap.PROT_READ)[:] == data
+
+
+def write_ahead_log():
+    """SQLite's connections share the index of the log through a mapping."""
+    connections = [sqlite3.connect(here, isolation_level=None) for _ in range(2)]
+    assert connections[0].execute('pragma journal_mode=wal').fetchone() == ('wal',)
+    connections[0].execute('create table t(x)')
+    for row in range(6):
+        connections[row % 2].execute('insert into t select count(*) from t')
+    for connection in connections:
+        connection.close()
+    assert sqlite3.connect(there).execute('select x from t').fetchall() == [(row,) for row in range(6)]
+
+
+def lmdb_commits():
+    """LMDB reads through a mapping, and commits through a second descriptor that only writes."""
+    import lmdb
+    for turn, path in enumerate((there, here, there)):
+        with lmdb.open(path, subdir=False, map_size=1 << 20) as database:
+            for key in range(4 * turn, 4 * turn + 4):
+                with database.begin(write=True) as change:
+                    change.put(b'%d' % key, b'value')
+                assert database.stat()['entries'] == key + 1
+
+
+for directory in directories:
+    print('in', directory, flush=True)
+    here, there = (f'{mount}/{directory}/{name}' for mount in (own_mount, other_mount))
+    globals()[name]()

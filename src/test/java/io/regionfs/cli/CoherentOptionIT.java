@@ -5,6 +5,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.posix.KernelRelease;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
 import java.nio.channels.FileChannel;
@@ -61,7 +62,10 @@ class CoherentOptionIT extends SharedCluster {
       MappedByteBuffer map = file.map(MapMode.READ_WRITE, 0, 1);
       assertThat(map.get(0)).isEqualTo((byte) 1);
       Files.write(changed, new byte[] {2}, WRITE);
-      assertThat(mapped).hasBinaryContent(new byte[] {2}); // opens it, and reads
+      if (KernelRelease.parse(System.getProperty("os.version")).orElseThrow().isAtLeast(6, 6)) {
+        // Opens it, and reads. Older kernels read through the pages of the mapping.
+        assertThat(mapped).hasBinaryContent(new byte[] {2});
+      }
       file.lock().release();
       assertThat(map.get(0)).isEqualTo((byte) 1);
       cluster.exec(2, Shell.REGIONFS, "refresh", mapped).succeeded();

@@ -1,15 +1,17 @@
 package io.regionfs.cli;
 
+import static org.assertj.core.api.Assumptions.assumeThat;
+
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.Arguments;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * What programs can rely on with shared mappings, on every kernel and wherever the file is. The
@@ -18,6 +20,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(value = 5, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class SharedMappingsIT extends SharedCluster {
   private static final Path PROGRAM = Shell.TOP.resolve("src/test/resources/shared_mappings.py");
+
+  private static final String SYSTEM_PYTHON = "/usr/bin/python3";
 
   /** A directory whose files get this attribute of {@code user.regionfs}. */
   private record Place(String directory, String attribute, String value) {}
@@ -38,25 +42,34 @@ class SharedMappingsIT extends SharedCluster {
     }
   }
 
-  static Stream<Arguments> programs() {
-    return Stream.of(
-            "every_open",
-            "other_descriptors",
-            "locked_counter",
-            "fresh_reads",
-            "appends",
-            "direct_descriptors")
-        .flatMap(program -> PLACES.stream().map(place -> Arguments.of(program, place.directory)));
+  private void run(String python, String program) throws Exception {
+    List<Object> command =
+        new ArrayList<>(List.of(python, PROGRAM, program, cluster.mnt(2), cluster.mnt(1)));
+    PLACES.forEach(place -> command.add(place.directory));
+    cluster.shell.run(command.toArray()).succeeded();
   }
 
   @ParameterizedTest
-  @MethodSource("programs")
-  void mappingsKeepTheirPromises(String program, String directory) throws Exception {
-    Path file = Path.of(directory, program);
-    cluster
-        .shell
-        .run(
-            "python3", PROGRAM, program, cluster.mnt(2).resolve(file), cluster.mnt(1).resolve(file))
-        .succeeded();
+  @ValueSource(
+      strings = {
+        "every_open",
+        "other_descriptors",
+        "locked_counter",
+        "fresh_reads",
+        "appends",
+        "direct_descriptors",
+        "sealed",
+        "write_ahead_log"
+      })
+  void mappingsKeepTheirPromises(String program) throws Exception {
+    run("python3", program);
+  }
+
+  @Test
+  void lmdbKeepsEveryCommit() throws Exception {
+    assumeThat(cluster.shell.run("sh", "-c", SYSTEM_PYTHON + " -c 'import lmdb'").exit())
+        .as("python3-lmdb is installed")
+        .isZero();
+    run(SYSTEM_PYTHON, "lmdb_commits");
   }
 }
