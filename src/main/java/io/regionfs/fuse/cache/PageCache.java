@@ -350,7 +350,7 @@ public final class PageCache {
     /** Called before the answer to such a write, so that mappings show its bytes. Waits too. */
     public void afterDirectWrite(long offset, long length) {
       if (!mapsDirectFiles && !cached && state.hasCachedReaders()) {
-        file.dropPages(offset, length);
+        kernel.dropStale(state.inode.value(), offset, length);
       }
     }
 

@@ -40,7 +40,8 @@ import org.slf4j.LoggerFactory;
  * </ul>
  *
  * <p>The message does not wait for the lock of an inode. So the handlers of OPEN, SETXATTR, SETLK,
- * FALLOCATE, GETATTR and LOOKUP may call {@link #drop}.
+ * FALLOCATE, GETATTR and LOOKUP may call {@link #drop}. So may those of a READ or WRITE that does
+ * not go through the pages.
  *
  * <p>Before Linux 6.16 the message does not wait for WRITE requests that the kernel sent earlier.
  * Then this class waits for them, see {@link PendingPageWrites}.
@@ -113,6 +114,18 @@ public final class PageInvalidator implements AutoCloseable {
    * @param length in bytes; a range that ends beyond 2^63 reaches to the end of the file
    */
   void drop(long inode, long offset, long length) {
+    drop(inode, offset, length, true);
+  }
+
+  /**
+   * As {@link #drop}, only so that the kernel reads the pages again. WRITE requests that it sent
+   * earlier may still be under way: the kernel waits for them before it reads their pages.
+   */
+  void dropStale(long inode, long offset, long length) {
+    drop(inode, offset, length, false);
+  }
+
+  private void drop(long inode, long offset, long length, boolean saved) {
     if (length <= 0 || !begin()) {
       return;
     }
@@ -127,7 +140,9 @@ public final class PageInvalidator implements AutoCloseable {
       Memory.putLong(
           message + InvalidInode.LENGTH, length > Long.MAX_VALUE - offset ? TO_THE_END : length);
       KernelNotifier.check(KernelNotifier.INVAL_INODE, channel.tell(message, InvalidInode.END));
-      settle(inode);
+      if (saved) {
+        settle(inode);
+      }
     } finally {
       end();
     }

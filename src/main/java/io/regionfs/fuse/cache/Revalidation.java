@@ -125,9 +125,9 @@ final class Revalidation {
       known = file.size();
       size = !read && latest != null && latest.size() == known ? known : reader.stat().size();
       if (read) {
-        kernel.drop(file.inode.value(), 0, Long.MAX_VALUE);
+        kernel.dropStale(file.inode.value(), 0, Long.MAX_VALUE);
       } else if (size > known && known != CachedFile.UNKNOWN_SIZE) {
-        kernel.drop(file.inode.value(), known, Long.MAX_VALUE);
+        kernel.dropStale(file.inode.value(), known, Long.MAX_VALUE);
       }
     } while (file.shortenings.get() != shortenings && ++attempt < ATTEMPTS);
     boolean reached =
