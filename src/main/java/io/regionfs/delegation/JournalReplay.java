@@ -87,8 +87,7 @@ public final class JournalReplay {
       }
       if (System.nanoTime() - start >= patienceNanos) {
         LOG.warn(
-            "Nodes {} do not send their copy of this node's journal: going on without it",
-            hosts);
+            "Nodes {} do not send their copy of this node's journal: going on without it", hosts);
         break;
       }
     }
