@@ -26,6 +26,8 @@ public record ControlCommand<Q, R>(
   public static final ControlCommand<HostMessages.ActivityRequest, ActivityReply> ACTIVITY =
       new ControlCommand<>(
           "activity", HostMessages.ActivityRequest.class, ActivityReply.class, USUAL);
+  public static final ControlCommand<Empty, HostMessages.History> HISTORY =
+      new ControlCommand<>("history", Empty.class, HostMessages.History.class, USUAL);
   public static final ControlCommand<Empty, HostMessages.ServiceAccess> REPLICAS =
       new ControlCommand<>("replicas", Empty.class, HostMessages.ServiceAccess.class, USUAL);
   public static final ControlCommand<Empty, HostMessages.Hosts> HOSTS =

@@ -46,6 +46,9 @@ public final class HostMessages {
   /** Forgets a host that has ended. */
   public record Forget(String name) {}
 
+  /** The last hour, as the web page reads it. */
+  public record History(String json) {}
+
   /** Has the mount refuse changes while this process lives, or take them again. */
   public record Freeze(long pid, boolean frozen) {}
 

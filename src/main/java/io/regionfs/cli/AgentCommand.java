@@ -1,7 +1,8 @@
 package io.regionfs.cli;
 
-import io.regionfs.cli.up.CommandProcess;
+import io.regionfs.cli.up.CommandTree;
 import io.regionfs.cli.up.agent.Agent;
+import io.regionfs.cli.up.agent.Slurm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -19,15 +20,16 @@ final class AgentCommand implements Callable<Integer>, Agent.Commands {
 
   @Option(
       names = "--end",
-      arity = "2",
+      arity = "0..*",
       paramLabel = "NUMBER",
-      description = "End the command of a 'run' that was killed: its process id and start time.")
+      description =
+          "End the command of a 'run' that was killed: the id and start time of each process.")
   private long @Nullable [] orphan;
 
   @Override
   public Integer call() throws IOException, InterruptedException {
     if (orphan != null) {
-      CommandProcess.end(orphan[0], orphan[1]);
+      CommandTree.end(orphan);
     } else if (directory != null) {
       new Agent(directory, this).serve();
     } else {
@@ -37,8 +39,9 @@ final class AgentCommand implements Callable<Integer>, Agent.Commands {
   }
 
   @Override
-  public String start(List<String> arguments, Path stateDirectory) {
-    return BackgroundProcess.start(arguments, stateDirectory).remark();
+  public String start(List<String> arguments, Path stateDirectory, boolean inJob) {
+    List<String> program = inJob ? Slurm.ignoringSigterm(ThisProgram.words()) : ThisProgram.words();
+    return BackgroundProcess.start(program, arguments, stateDirectory).remark();
   }
 
   @Override

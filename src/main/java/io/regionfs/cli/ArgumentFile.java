@@ -10,6 +10,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 
 /**
  * Reads {@code @FILE}, a file of arguments, as the systemd units give it to {@code mount} and
@@ -32,13 +33,25 @@ final class ArgumentFile {
 
   /** The arguments, with the words of each file in its place. */
   static List<String> expand(List<String> arguments) {
-    return expand(arguments, 0);
+    return expand(arguments, before -> false);
   }
 
-  private static List<String> expand(List<String> arguments, int depth) {
+  /**
+   * @param isOver whether the arguments that follow these words are another program's
+   */
+  static List<String> expand(List<String> arguments, Predicate<List<String>> isOver) {
     List<String> expanded = new ArrayList<>();
+    expand(arguments, isOver, expanded, 0);
+    return expanded;
+  }
+
+  private static void expand(
+      List<String> arguments, Predicate<List<String>> isOver, List<String> expanded, int depth) {
     for (String argument : arguments) {
-      if (!argument.startsWith("@") || expanded.contains("--") || exists(argument)) {
+      if (!argument.startsWith("@")
+          || expanded.contains("--")
+          || isOver.test(expanded)
+          || exists(argument)) {
         expanded.add(argument);
       } else if (argument.startsWith("@@")) {
         expanded.add(argument.substring(1));
@@ -47,10 +60,9 @@ final class ArgumentFile {
       } else if (depth == MOST_NESTED) {
         throw new IllegalArgumentException(argument + " includes itself: remove that line");
       } else {
-        expanded.addAll(expand(read(Path.of(argument.substring(1))), depth + 1));
+        expand(read(Path.of(argument.substring(1))), isOver, expanded, depth + 1);
       }
     }
-    return expanded;
   }
 
   /** A directory may be called {@code @types}. */

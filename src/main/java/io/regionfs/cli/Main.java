@@ -146,13 +146,20 @@ public final class Main implements Runnable {
     if (!words.contains(BackgroundProcess.OPTION)
         && !words.contains(Launch.WAITER)) { // the launching process has read them
       try {
-        words = ArgumentFile.expand(words);
+        words = ArgumentFile.expand(words, before -> reachCommandOfRun(program, before));
       } catch (IllegalArgumentException e) {
         CommandLine command = program.getSubcommands().getOrDefault(arguments[0], program);
         return wrongUsage(new ParameterException(command, String.valueOf(e.getMessage())));
       }
     }
     return program.execute(words.toArray(String[]::new));
+  }
+
+  private static boolean reachCommandOfRun(CommandLine program, List<String> words) {
+    CommandLine command = words.isEmpty() ? null : program.getSubcommands().get(words.get(0));
+    return command != null
+        && command.getCommand() instanceof RunCommand
+        && RunCommand.reachCommand(command.getCommandSpec(), words.subList(1, words.size()));
   }
 
   /**
@@ -192,6 +199,7 @@ public final class Main implements Runnable {
         .registerConverter(Boolean.class, Main::truth)
         .setCaseInsensitiveEnumValuesAllowed(true)
         .setUsageHelpAutoWidth(true)
+        .setExecutionStrategy(new Forwarding())
         .setParameterExceptionHandler((e, arguments) -> wrongUsage(e))
         .setExecutionExceptionHandler((e, command, result) -> failed(e, command));
   }

@@ -4,16 +4,23 @@ import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.cli.up.RemoteCluster;
+import io.regionfs.client.Addresses;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.monitor.WebPage;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -38,6 +45,9 @@ import picocli.CommandLine.Spec;
       "  regionfs top --json -d 10 /mnt/regions a line of JSON every 10 seconds"
     })
 final class TopCommand implements Callable<Integer> {
+  static final String HTTP = "--http";
+  static final String PAGE_DATA = "--page-data";
+
   private static final double LEAST_SECONDS = 0.1;
   private static final double MOST_SECONDS = 3600;
   private static final int STDIN = 0;
@@ -66,6 +76,15 @@ final class TopCommand implements Callable<Integer> {
   @Option(names = "--json", description = "Print one line of JSON at each refresh.")
   private boolean json;
 
+  @Option(
+      names = HTTP,
+      paramLabel = "IP:PORT",
+      description = "Serve the web page at this address instead, such as 127.0.0.1:7480.")
+  private @Nullable String page;
+
+  @Option(names = PAGE_DATA, hidden = true, description = "Used by --http on another host.")
+  private boolean pageData;
+
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
@@ -75,9 +94,11 @@ final class TopCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     double seconds = checked();
-    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
-    RunningMounts.Entry node =
-        directory == null ? StatusCommand.only(running) : StatusCommand.at(running, directory);
+    if (page != null || pageData) {
+      servePage(Objects.requireNonNull(spec).commandLine());
+      return Main.DONE;
+    }
+    RunningMounts.Entry node = StatusCommand.chosen(directory);
     boolean terminal =
         LibC.INSTANCE.isatty(STDIN) == 1 && LibC.INSTANCE.isatty(STDOUT) == 1 && !isDumb();
     if (batch || json || !terminal) {
@@ -89,6 +110,28 @@ final class TopCommand implements Callable<Integer> {
       }
     }
     return Main.DONE;
+  }
+
+  private void servePage(CommandLine command) throws IOException, InterruptedException {
+    if (page == null) {
+      TopPage.answer(
+          new TopPage.OfNode(StatusCommand.chosen(directory).control()), command.getOut());
+      return;
+    }
+    InetSocketAddress address;
+    try {
+      address = Addresses.http(page);
+    } catch (IllegalArgumentException e) {
+      throw new ParameterException(command, e.getMessage(), e);
+    }
+    Optional<RemoteCluster> remote =
+        RemoteCluster.of(
+            Stream.ofNullable(directory).map(path -> path.toAbsolutePath().normalize()).toList());
+    WebPage.Source data =
+        remote.isPresent()
+            ? new TopPage.OfCluster(remote.get())
+            : new TopPage.OfNode(StatusCommand.chosen(directory).control());
+    TopPage.serve(address, data, command.getOut(), command.getErr());
   }
 
   private static boolean isDumb() {

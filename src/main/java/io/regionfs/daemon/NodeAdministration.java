@@ -161,6 +161,9 @@ record NodeAdministration(
     return List.of(
         on(ControlCommand.STATUS, unused -> status.now()),
         on(ControlCommand.ACTIVITY, activity::now),
+        on(
+            ControlCommand.HISTORY,
+            unused -> new HostMessages.History(PageData.historyOf(activity))),
         on(ControlCommand.RUNNING, unused -> parts.restarts().running()),
         on(ControlCommand.RESTART, request -> parts.restarts().handOver(request, parts)),
         on(ControlCommand.FREEZE, this::freeze),

@@ -31,6 +31,10 @@ public final class PageData implements WebPage.Source, AutoCloseable {
   private static final long FILES = 20;
   private static final long AVERAGED_SECONDS = 5;
 
+  /** What the page shows of the present. */
+  public static final HostMessages.ActivityRequest REQUEST =
+      new HostMessages.ActivityRequest(AVERAGED_SECONDS, FILES);
+
   private final ActivityReport report;
   private final ClusterHistory history = new ClusterHistory();
   private final RenewedValue<String> now;
@@ -44,7 +48,7 @@ public final class PageData implements WebPage.Source, AutoCloseable {
     this.report = report;
     this.now =
         new RenewedValue<>(
-            () -> Json.write(report.now(new HostMessages.ActivityRequest(AVERAGED_SECONDS, FILES))),
+            () -> Json.write(report.now(REQUEST)),
             FRESH,
             System::nanoTime,
             task -> DaemonThreads.start(task, "page-ask"));
@@ -69,6 +73,17 @@ public final class PageData implements WebPage.Source, AutoCloseable {
 
   @Override
   public String history() {
+    return json(history);
+  }
+
+  /** The history of the hosts that are up, for a page that another process serves. */
+  public static String historyOf(ActivityReport report) {
+    ClusterHistory history = new ClusterHistory();
+    report.collect(history);
+    return json(history);
+  }
+
+  private static String json(ClusterHistory history) {
     Map<String, @Nullable Object> hosts = new TreeMap<>();
     history.all().forEach((name, points) -> hosts.put(name, columns(points)));
     return Json.write(hosts);

@@ -45,7 +45,7 @@ public final class WebPage implements AutoCloseable {
       Pattern.compile("(\\d+\\.\\d+\\.\\d+\\.\\d+|\\[[0-9a-fA-F:.%]+]|localhost)(:\\d+)?");
 
   /** What the page shows, as JSON. */
-  interface Source {
+  public interface Source {
     /** The present. */
     String now();
 

@@ -172,7 +172,7 @@ public final class ConnectionHolder implements AutoCloseable {
         List.of(
             "setpriv",
             "--pdeathsig",
-            "USR1",
+            "VTALRM",
             "sh",
             "-c",
             "eval \"$REGIONFS_HOLDER\"",

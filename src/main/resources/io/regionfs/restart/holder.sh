@@ -44,7 +44,7 @@ give_up() {
 
 # The signal comes again for each thread of the node that ends, and would make 'read' fail.
 node_has_ended() {
-  trap '' USR1
+  trap '' VTALRM
   [ -z "$note" ] || is_current || exit 0
   [ -e "$records" ] || end_connection "its process has ended unexpectedly"
   stopped='' node=$successor
@@ -58,7 +58,7 @@ node_has_ended() {
     if ! runs "$node" && is_current; then
       [ -e "$records" ] && [ "$attempts" -gt 0 ] || give_up "no process can take it over"
       attempts=$((attempts - 1))
-      (trap - HUP INT QUIT TERM USR1 && exec "$@") <&3 3>&- 4>&- &
+      (trap - HUP INT QUIT TERM VTALRM && exec "$@") <&3 3>&- 4>&- &
       node=$!
       write_note $$ "$node"
     fi
@@ -69,8 +69,9 @@ node_has_ended() {
 
 node=$PPID
 [ "$successor" = 0 ] || node=$successor
+# Batch systems send SIGUSR1 to all processes of a job, so the end of the node has a signal that nobody else uses.
 trap '' HUP INT QUIT TERM
-trap 'node_has_ended "$@"' USR1
+trap 'node_has_ended "$@"' VTALRM
 [ -z "$note" ] || write_note $$ "$node"
 read -r _
 node_has_ended "$@"

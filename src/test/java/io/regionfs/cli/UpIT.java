@@ -42,6 +42,18 @@ class UpIT {
 
       assertThat(hosts.on("login", up + "--hosts 'gpu[01-04]' --stage-in in").succeeded().out())
           .contains("is up on 4 hosts (new: gpu04): 128 MiB");
+      assertThat(hosts.on("login", up + "--memory 48M -o replicas=2").succeeded().err())
+          .contains("not applied", "--memory, -o replicas=2");
+      String watch =
+          """
+          regionfs status; regionfs top -b -n 1 "$m/small"; regionfs du --json "$m/small"
+          regionfs top --http 127.0.0.1:7480 >page & until [ -s page ] || ! kill -0 $!; do sleep 0.1; done
+          for data in now history; do
+            exec 3<>/dev/tcp/127.0.0.1/7480; printf 'GET /%s.json HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n' $data >&3
+            head -n 1 <&3
+          done; kill $!""";
+      assertThat(hosts.on("login", "set -e\n" + ODD + watch).succeeded().out())
+          .contains("All is well", "gpu04", "200 OK\r\nHTTP/1.1 200 OK");
       assertThat(hosts.on("gpu04", ODD + "cat \"$m/small/1\"").out()).isEqualTo("new\n");
 
       String down = ODD + "regionfs down \"$m\" ";
@@ -187,6 +199,28 @@ class UpIT {
   }
 
   @Test
+  void theCommandOnALoginHostHasAMountItsArgumentsAndItsSignalsAndLeavesNoChild() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String run =
+          """
+          cat >command <<'END'
+          echo "$*" >/mnt/r/arguments; getfattr --only-values -n user.regionfs.home /mnt/r/arguments >/mnt/r/home
+          (setsid env -i sh -c 'trap "echo ended >/mnt/r/child; exit" TERM; touch ready; tail -f /dev/null & wait' &)
+          until [ -e ready ]; do sleep 0.1; done
+          trap 'exit 5' USR2; kill -USR2 $PPID; while sleep 0.1; do :; done
+          END
+          regionfs run /mnt/r --hosts gpu01 --memory 32M --stage-out out sh command --memory 1 @command""";
+      Shell.Result result = hosts.on("login", run);
+      assertThat(result.exit()).as(result.err()).isEqualTo(5);
+      assertThat(result.err()).contains("is up on 1 host:", "has left running");
+      assertThat(hosts.shared.resolve("out/arguments")).hasContent("--memory 1 @command");
+      assertThat(hosts.shared.resolve("out/home")).hasContent("gpu01");
+      assertThat(hosts.shared.resolve("out/child")).hasContent("ended");
+      assertThat(hosts.traces()).isEmpty();
+    }
+  }
+
+  @Test
   void aHostWhoseConnectionBreaksLeavesItsFilesToTheOthers() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       String run =
@@ -214,7 +248,11 @@ class UpIT {
           """
           #!/bin/bash
           export LC_ALL=C
-          regionfs run /mnt/r --memory 32M --stage-out out -- srun sh -c 'echo "$LC_ALL" >"$REGIONFS_MOUNT/$(hostname)"; exit 7'
+          cat >command <<'END'
+          for signal in USR1 USR2 INT TERM; do scancel --signal=$signal "$SLURM_JOB_ID"; done
+          srun sh -c 'echo "$LC_ALL" >"$REGIONFS_MOUNT/$(hostname)"; exit 7'
+          END
+          SLURM_GPUS=4 regionfs run /mnt/r --memory 32M --stage-out out -- env -u SLURM_GPUS sh command
           echo "exit code $?"
           regionfs up /mnt/r --memory 32M
           touch ready

@@ -1,6 +1,7 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.cli.up.agent.ClusterPlan;
 import io.regionfs.cli.up.agent.WorkDirectory;
 import java.io.IOException;
 import java.io.InputStream;
@@ -10,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Collectors;
 
 /**
  * The shell script that starts an agent, and the files of this program, which the script asks for
@@ -39,10 +41,25 @@ final class AgentScript {
       }
     }
     common.append("}\n");
-    try (InputStream text =
-        Objects.requireNonNull(AgentScript.class.getResourceAsStream("start-agent.sh"))) {
-      common.append(new String(text.readAllBytes(), StandardCharsets.UTF_8));
+    common.append(resource("start-agent.sh"));
+  }
+
+  private static String resource(String name) throws IOException {
+    try (InputStream text = Objects.requireNonNull(AgentScript.class.getResourceAsStream(name))) {
+      return new String(text.readAllBytes(), StandardCharsets.UTF_8);
     }
+  }
+
+  /** The script that runs a command of RegionFS on a member, instead of an agent. */
+  static String ofCommand(ClusterPlan plan, String host, List<String> arguments)
+      throws IOException {
+    return variable("base", plan.access().stateDirectory())
+        + variable("name", WorkDirectory.name(plan.mountPoint(), host))
+        + variable("columns", System.getenv().getOrDefault("COLUMNS", ""))
+        + arguments.stream()
+            .map(AgentScript::quote)
+            .collect(Collectors.joining(" ", "set -- ", "\n"))
+        + resource("run-on-member.sh");
   }
 
   /** The script {@code regionfs} that has started this process. */
@@ -59,8 +76,8 @@ final class AgentScript {
     files.add(file);
   }
 
-  String text(String mountPoint, String host) {
-    return variable("name", WorkDirectory.name(mountPoint, host)) + common;
+  String text(String mountPoint, String host, String job) {
+    return variable("name", WorkDirectory.name(mountPoint, host)) + variable("job", job) + common;
   }
 
   Path file(int number) {

@@ -62,7 +62,7 @@ final class Agents implements AutoCloseable {
           new AgentLink(
               launcher.shellOn(host),
               script,
-              script.text(mountPoint, host),
+              script.text(mountPoint, host, launcher.jobOf(host)),
               exitCode -> launcher.cure(host, exitCode)));
     }
     return each(

@@ -1,101 +1,123 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.MountUsers;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.jline.utils.Signals;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The user's command of {@code run}. It has the terminal and the environment of the caller. If
- * {@code run} is killed, a shell notices the end of a pipe and ends the command.
+ * The user's command of {@code run}. It has the terminal and the environment of the caller, and
+ * none of its processes outlives it. If {@code run} is killed, a shell notices the end of a pipe
+ * and ends the processes that it was last told of.
  */
-public final class CommandProcess {
-  private static final Duration GRACE = Duration.ofSeconds(10);
-  private static final String WATCHDOG = "read -r done || exec \"$@\"";
+final class CommandProcess {
+  /** For children that are about to end, such as the gzip of a process substitution. */
+  private static final Duration LINGER = Duration.ofSeconds(2);
+
+  private static final long LOOK_MILLIS = 500;
+  private static final String WATCHDOG =
+      "trap '' USR1 USR2; while read -r line; do [ \"$line\" != done ] || exit; last=$line; done; exec \"$@\" $last";
 
   /** The launcher changes these variables for Java, and passes the caller's under this prefix. */
   private static final String CALLERS = "REGIONFS_CALLER_";
 
-  private CommandProcess() {}
+  /** Batch systems warn with these. They are the same on all supported processors. */
+  private static final Map<String, Integer> FORWARDED = Map.of("USR1", 10, "USR2", 12);
+
+  private final Reporter reporter;
+  private volatile @Nullable Process running;
+
+  /** From now on SIGUSR1 and SIGUSR2 are for the command, and do nothing while there is none. */
+  CommandProcess(Reporter reporter) {
+    this.reporter = reporter;
+    FORWARDED.forEach((name, number) -> Signals.register(name, () -> forward(number)));
+  }
+
+  private void forward(int signal) {
+    Process process = running;
+    if (process != null && process.isAlive()) {
+      LibC.INSTANCE.kill((int) process.pid(), signal);
+    }
+  }
 
   /**
    * Runs the command. An interrupt ends it, and does not count for what follows.
    *
    * @return its exit code; 128 and the number, if a signal has ended it
    */
-  static int run(List<String> command, Map<String, String> variables)
+  int run(List<String> command, Map<String, String> variables)
       throws IOException, InterruptedException {
+    OutputStream watchdog = watchdog().getOutputStream();
+    try (CommandTree tree = new CommandTree()) {
+      Process process = tree.start(builder(command, variables));
+      running = process;
+      try {
+        do {
+          tell(watchdog, CommandTree.text(tree.roots()));
+        } while (!process.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS));
+        reportLeftovers(tree);
+      } catch (InterruptedException e) {
+        running = null; // a signal: the command ends now
+      }
+      try {
+        CommandTree.end(tree::roots);
+      } catch (InterruptedException e) {
+        CommandTree.end(tree::roots); // there is only one interrupt, and it asks for just this
+      }
+      tell(watchdog, "done");
+      return process.onExit().join().exitValue();
+    }
+  }
+
+  private void reportLeftovers(CommandTree tree) throws InterruptedException {
+    List<MountUsers.User> left =
+        CommandTree.await(tree::roots, LINGER).stream()
+            .map(one -> new MountUsers.User(one.pid(), CommandTree.nameOf(one), false))
+            .toList();
+    if (!left.isEmpty()) {
+      reporter.say(
+          "ending what the command has left running: %s. A script waits for its children with 'wait'"
+              .formatted(MountUsers.text(left)));
+    }
+  }
+
+  private static ProcessBuilder builder(List<String> command, Map<String, String> variables) {
     // The shell says why a command cannot be run, and has the usual exit codes for that.
     List<String> words = new ArrayList<>(List.of("/bin/sh", "-c", "exec \"$@\"", "regionfs run"));
     words.addAll(command);
     ProcessBuilder builder = new ProcessBuilder(words).inheritIO();
     Map<String, String> environment = builder.environment();
-    for (String name : List.of("LC_ALL", "LD_LIBRARY_PATH")) {
+    for (String name : List.of("LC_ALL", "LD_LIBRARY_PATH", "_JAVA_SR_SIGNUM")) {
       String callers = environment.remove(CALLERS + name);
       environment.compute(
           name, (key, own) -> callers == null || callers.isEmpty() ? null : callers);
     }
     environment.putAll(variables);
-    Process process = builder.start();
-    long start = Processes.startOf(process.pid());
-    try (OutputStream alive = watchdog(process.pid(), start).getOutputStream()) {
-      try {
-        process.waitFor();
-      } catch (InterruptedException e) {
-        end(process.pid(), start);
-      }
-      alive.write('\n');
-    } catch (IOException e) {
-      return process.waitFor(); // a watchdog that is missing is no reason to end the command
-    }
-    return process.waitFor();
+    return builder;
   }
 
-  private static Process watchdog(long pid, long start) throws IOException {
-    return new ProcessBuilder(
-            "setsid",
-            "/bin/sh",
-            "-c",
-            WATCHDOG,
-            "sh",
-            "" + AgentScript.launcher(),
-            "agent",
-            "--end",
-            "" + pid,
-            "" + start)
+  private static void tell(OutputStream watchdog, String line) {
+    try {
+      watchdog.write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+      watchdog.flush();
+    } catch (IOException e) {
+      return; // a watchdog that is missing is no reason to end the command
+    }
+  }
+
+  private static Process watchdog() throws IOException {
+    String launcher = AgentScript.launcher().toString();
+    return new ProcessBuilder("setsid", "/bin/sh", "-c", WATCHDOG, "sh", launcher, "agent", "--end")
         .redirectOutput(ProcessBuilder.Redirect.DISCARD)
         .redirectError(ProcessBuilder.Redirect.DISCARD)
         .start();
-  }
-
-  /**
-   * Sends SIGTERM to a process and its descendants, and SIGKILL to those that do not end.
-   *
-   * @param start see {@link Processes#startOf}
-   */
-  public static void end(long pid, long start) throws InterruptedException {
-    List<ProcessHandle> all = new ArrayList<>();
-    ProcessHandle.of(pid)
-        .filter(process -> Processes.isRunning(pid, start))
-        .ifPresent(
-            process -> {
-              all.add(process);
-              process.descendants().forEach(all::add);
-            });
-    all.forEach(ProcessHandle::destroy);
-    long end = System.nanoTime() + GRACE.toNanos();
-    while (System.nanoTime() - end < 0
-        && all.stream().anyMatch(process -> Processes.startOf(process.pid()) != 0)) {
-      TimeUnit.MILLISECONDS.sleep(20);
-    }
-    for (ProcessHandle process : all.stream().filter(ProcessHandle::isAlive).toList()) {
-      List<ProcessHandle> younger = process.descendants().toList();
-      process.destroyForcibly();
-      younger.forEach(ProcessHandle::destroyForcibly);
-    }
   }
 }

@@ -113,7 +113,7 @@ public final class DownCommand implements Callable<Integer> {
               .formatted(mountPoint));
     }
     ClusterPlan.Access access = hosts.access(noted);
-    Launcher launcher = new Launcher(hosts.jobOfSteps(), access.sshConfig());
+    Launcher launcher = new Launcher(hosts.jobOfSteps(), access.sshConfig(), false);
     Reporter reporter = new Reporter(command);
     return Interruptible.run(
         reporter,

@@ -87,6 +87,11 @@ final class HostOptions {
     return ssh ? Launcher.Job.NONE : job();
   }
 
+  /** Whether the user asks for ssh in a step, with which Slurm ends all that it has started. */
+  boolean leavesStep() {
+    return ssh && System.getenv("SLURMD_NODENAME") != null;
+  }
+
   /** The cluster that this host has started at the mount point, or else is a member of. */
   Optional<ClusterPlan> knownPlan() throws IOException {
     Optional<ClusterPlan> plan =

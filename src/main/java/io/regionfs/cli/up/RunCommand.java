@@ -5,8 +5,8 @@ import io.regionfs.admin.Program;
 import io.regionfs.cli.up.agent.AgentCall;
 import io.regionfs.cli.up.agent.ClusterPlan;
 import io.regionfs.cli.up.agent.WorkDirectory;
-import io.regionfs.daemon.state.Directories;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.Processes;
+import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -14,13 +14,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Stack;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.IParameterConsumer;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
@@ -32,7 +38,8 @@ import picocli.CommandLine.Spec;
     showEndOfOptionsDelimiterInUsageHelp = true,
     description = {
       "Run a command with a filesystem of its own: up, the command, down.",
-      "%nThe command runs on this host, with $REGIONFS_MOUNT and $REGIONFS_HOSTS. Its exit code is"
+      "%nThe command runs on this host, with $REGIONFS_MOUNT and $REGIONFS_HOSTS, and all words after its"
+          + " name are its own. This host gets a mount too. The command's exit code is"
           + " that of 'run'. A signal ends the command, and --stage-out still takes place. If"
           + " 'run' is killed, the command and the filesystem end by themselves.%n"
     },
@@ -49,12 +56,45 @@ public final class RunCommand implements Callable<Integer> {
   @Mixin private final HostOptions hosts = new HostOptions();
   @Mixin private final UpOptions options = new UpOptions();
 
+  @Option(
+      names = "--no-local-mount",
+      description =
+          "Do not mount on this host unless it is among the hosts. That is the default for the"
+              + " commands ssh and srun.")
+  private boolean noLocalMount;
+
   @Parameters(
       index = "1..*",
+      parameterConsumer = AllThatFollows.class,
       arity = "1..*",
       paramLabel = "COMMAND",
       description = "The command and its arguments.")
   private List<String> words = new ArrayList<>();
+
+  /** All words after the command's name are the command's, as for env and srun. */
+  static final class AllThatFollows implements IParameterConsumer {
+    @Override
+    @SuppressWarnings("JdkObsolete") // picocli's signature
+    public void consumeParameters(Stack<String> arguments, ArgSpec parameter, CommandSpec command) {
+      List<String> all = new ArrayList<>();
+      while (!arguments.isEmpty()) {
+        all.add(arguments.pop());
+      }
+      parameter.setValue(all);
+    }
+  }
+
+  /** Whether these first arguments of {@code run} include the name of its command. */
+  public static boolean reachCommand(CommandSpec run, List<String> arguments) {
+    int positionals = 0;
+    boolean isValue = false;
+    for (String word : arguments) {
+      OptionSpec option = isValue ? null : run.optionsMap().get(word);
+      positionals += isValue || word.startsWith("-") ? 0 : 1;
+      isValue = option != null && option.arity().min() > 0;
+    }
+    return positionals > 1;
+  }
 
   @Override
   public Integer call() throws IOException {
@@ -66,6 +106,8 @@ public final class RunCommand implements Callable<Integer> {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
     }
     Reporter reporter = new Reporter(command);
+    CommandProcess process = new CommandProcess(reporter);
+    boolean mountsHere = !noLocalMount && !words.get(0).matches("(.*/)?(ssh|srun)");
     return Interruptible.run(
         reporter,
         () -> {
@@ -76,32 +118,48 @@ public final class RunCommand implements Callable<Integer> {
                   hosts.mountPoint()
                       + " is up already: choose another directory, or end it with 'regionfs down'");
             }
-            return run(startup.start(agents, survey), agents);
+            return run(process, startup.start(agents, survey, mountsHere), agents);
           }
         });
   }
 
-  private int run(Startup.Cluster cluster, Agents agents) throws IOException, InterruptedException {
+  private int run(CommandProcess process, Startup.Cluster cluster, Agents agents)
+      throws IOException, InterruptedException {
     String mountPoint = cluster.plan().mountPoint();
     agents.reporter().say(cluster.text());
-    MountTable mounts = MountTable.now();
-    if (!mounts.isRegionFs(Directories.mountPoint(Path.of(mountPoint), mounts))) {
-      agents
-          .reporter()
-          .say("the command runs on this host, which has no mount: it is not among the hosts");
-    }
     AtomicBoolean running = new AtomicBoolean(true);
     agents.reportBreaks(running::get);
     int exitCode =
-        CommandProcess.run(
+        process.run(
             words,
             Map.of(
                 "REGIONFS_MOUNT", mountPoint, "REGIONFS_HOSTS", String.join(",", cluster.hosts())));
     running.set(false);
-    if (options.stageOut().isPresent() && !stageOut(options.stageOut().get(), cluster, agents)) {
+    if (options.stageOut().isEmpty()) {
+      reportUsers(cluster, agents);
+    } else if (!save(options.stageOut().get(), cluster, agents)) {
       return exitCode == 0 ? 1 : exitCode;
     }
     return exitCode;
+  }
+
+  private static void reportUsers(Startup.Cluster cluster, Agents agents) {
+    try {
+      agents.reportUsers(cluster.plan().hosts());
+    } catch (InterruptedException e) {
+      return; // the signal that has ended the command, whose exit code counts
+    }
+  }
+
+  /** In a batch job, a signal warns that time is short. Nobody could repeat the stage-out then. */
+  private boolean save(Path target, Startup.Cluster cluster, Agents agents) {
+    if (cluster.plan().job().isEmpty() || Processes.isInputTerminal()) {
+      absorbSignal();
+      return stageOut(target, cluster, agents);
+    }
+    return CompletableFuture.supplyAsync(
+            () -> stageOut(target, cluster, agents), task -> DaemonThreads.start(task, "stage-out"))
+        .join();
   }
 
   /** Ctrl-C may end the command before its interrupt arrives here. It is not for the stage-out. */
@@ -118,17 +176,18 @@ public final class RunCommand implements Callable<Integer> {
    */
   private boolean stageOut(Path target, Startup.Cluster cluster, Agents agents) {
     ClusterPlan plan = cluster.plan();
-    absorbSignal();
     boolean saved = false;
     try {
       Agents.Results<AgentCall.Empty> kept =
-          agents.each("detaching", cluster.hosts(), AgentCall.KEEP, host -> plan.kept());
+          agents.each("detaching", plan.hosts(), AgentCall.KEEP, host -> plan.kept());
       agents.reporter().say(kept.failures());
       List<String> mounted = List.copyOf(kept.replies().keySet());
-      StageOut.run(Staging.to(target, agents, mounted), plan, mounted);
+      agents.reportUsers(mounted);
+      List<String> lenders = cluster.hosts().stream().filter(mounted::contains).toList();
+      StageOut.run(Staging.to(target, agents, lenders), plan, mounted);
       saved = true;
       Agents.Results<AgentCall.Empty> removed =
-          agents.each("unmounting", cluster.hosts(), AgentCall.REMOVE, host -> Agents.NOTHING);
+          agents.each("unmounting", plan.hosts(), AgentCall.REMOVE, host -> Agents.NOTHING);
       agents.reporter().say(removed.failures());
     } catch (CommandException e) {
       agents.reporter().say("" + e.getMessage());

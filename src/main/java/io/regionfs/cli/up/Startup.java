@@ -3,6 +3,7 @@ package io.regionfs.cli.up;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.up.agent.AgentCall;
 import io.regionfs.cli.up.agent.ClusterPlan;
+import io.regionfs.cli.up.agent.Slurm;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import java.io.IOException;
@@ -24,6 +25,7 @@ final class Startup {
   private final String mountPoint;
   private final UpOptions options;
   private final boolean outlives;
+  private final boolean leavesStep;
   private final List<String> wanted;
   private final Launcher.Job job;
   private final Optional<ClusterPlan> noted;
@@ -61,6 +63,7 @@ final class Startup {
     this.mountPoint = hosts.mountPoint();
     this.options = options;
     this.outlives = outlives;
+    this.leavesStep = outlives && hosts.leavesStep();
     List<String> named = hosts.named();
     List<String> chosen = named.isEmpty() ? hosts.job().hosts() : named;
     boolean inJob = !chosen.isEmpty() && hosts.jobOfSteps().hosts().containsAll(chosen);
@@ -80,11 +83,17 @@ final class Startup {
 
   Agents agents(Reporter reporter) throws IOException {
     return new Agents(
-        new Launcher(job, access.sshConfig()), access.stateDirectory(), mountPoint, reporter);
+        new Launcher(job, access.sshConfig(), leavesStep),
+        access.stateDirectory(),
+        mountPoint,
+        reporter);
   }
 
   /** Connects to the hosts. */
   Survey survey(Agents agents) throws IOException, InterruptedException {
+    if (!job.id().isEmpty()) {
+      Slurm.versionWarning().ifPresent(agents.reporter()::say);
+    }
     Set<String> hosts = new LinkedHashSet<>(wanted);
     noted.ifPresent(plan -> hosts.addAll(plan.hosts()));
     return Survey.of(agents, hosts);
@@ -97,7 +106,12 @@ final class Startup {
     return survey.clusterOn(hosts);
   }
 
-  Cluster start(Agents agents, Survey survey) throws InterruptedException {
+  /**
+   * @param mountsHere whether this host needs a mount, also if it is not among the hosts
+   */
+  Cluster start(Agents agents, Survey survey, boolean mountsHere)
+      throws IOException, InterruptedException {
+    LocalMount local = new LocalMount(agents, options, mountPoint);
     Optional<ClusterPlan> running = running(survey);
     running.ifPresent(plan -> checkExtension(plan, survey));
     List<String> members = running.map(plan -> survey.hostsOf(plan.id())).orElse(List.of());
@@ -106,8 +120,9 @@ final class Startup {
     all.addAll(wanted);
     List<String> hosts = List.copyOf(all);
 
-    NetworkSearch.Found network =
-        new NetworkSearch(agents, options, running).among(examine(agents, survey, hosts));
+    Map<String, AgentCall.Examined> examined = examine(agents, survey, hosts);
+    NetworkSearch.Found network = new NetworkSearch(agents, options, running).among(examined);
+    running.ifPresent(plan -> reportUnapplied(agents.reporter(), plan, examined));
     Optional<Staging> stageIn = stageIn(agents, hosts, running.isPresent());
     if (options.stageOut().isPresent()) {
       Staging.to(options.stageOut().get(), agents, hosts);
@@ -130,10 +145,29 @@ final class Startup {
     }
     List<String> started = new ArrayList<>(hosts);
     started.removeAll(survey.running(members));
+    ClusterPlan whole = mountsHere ? local.ensure(plan, secret, examined) : plan;
     if (stageIn.isPresent()) {
       stageIn.get().copyIn(plan, outlives || options.stageOut().isPresent());
     }
-    return new Cluster(plan, hosts, started, lentBytes, network.choice().networks());
+    return new Cluster(whole, hosts, started, lentBytes, network.choice().networks());
+  }
+
+  private void reportUnapplied(
+      Reporter reporter, ClusterPlan plan, Map<String, AgentCall.Examined> examined) {
+    Map<String, String> lines = new LinkedHashMap<>();
+    for (ClusterPlan.Member member : plan.members()) {
+      AgentCall.Examined host = examined.get(member.host());
+      if (host != null) {
+        List<String> unapplied = options.differences(plan, member, host.addresses());
+        if (!unapplied.isEmpty()) {
+          lines.put(
+              member.host(),
+              "not applied, because a member keeps its options: %s. 'regionfs restart -o' on a host changes those of its mount; the others need a new cluster"
+                  .formatted(String.join(", ", unapplied)));
+        }
+      }
+    }
+    reporter.say(lines);
   }
 
   /** Returns how much memory the hosts lend. */

@@ -3,8 +3,10 @@ package io.regionfs.cli.up;
 import io.regionfs.admin.Json;
 import io.regionfs.cli.up.agent.ClusterPlan;
 import io.regionfs.cli.up.agent.WorkDirectory;
+import io.regionfs.posix.MountTable;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
@@ -65,7 +67,7 @@ public final class UpCommand implements Callable<Integer> {
         () -> {
           Startup.Cluster cluster;
           try (Agents agents = startup.agents(reporter)) {
-            cluster = startup.start(agents, startup.survey(agents));
+            cluster = startup.start(agents, startup.survey(agents), false);
             note(cluster.plan());
             Startup.keep(agents, cluster);
           }
@@ -76,9 +78,13 @@ public final class UpCommand implements Callable<Integer> {
         });
   }
 
-  /** For {@code down} on this host. A job knows its hosts, and would leave the note behind. */
-  private static void note(ClusterPlan plan) throws IOException {
-    if (plan.job().isEmpty()) {
+  /**
+   * For {@code down} and {@link RemoteCluster} on this host. A job knows its hosts and may leave
+   * the note behind, so it writes one only outside of them, and over no other cluster's.
+   */
+  private void note(ClusterPlan plan) throws IOException {
+    boolean mounted = MountTable.now().isRegionFs(Path.of(plan.mountPoint()));
+    if (plan.job().isEmpty() || (!mounted && hosts.knownPlan().isEmpty())) {
       WorkDirectory note = WorkDirectory.ofNote(plan.mountPoint());
       note.make();
       note.store(plan.kept());

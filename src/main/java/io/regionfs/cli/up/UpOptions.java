@@ -1,7 +1,9 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.cli.up.agent.ClusterPlan;
+import io.regionfs.cli.up.agent.HostAddress;
 import io.regionfs.model.UserInput;
+import io.regionfs.posix.ShellWords;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -132,6 +134,42 @@ final class UpOptions {
 
   int replicas(int hosts) {
     return replicas != null ? replicas : hosts < REPLICAS ? 1 : REPLICAS;
+  }
+
+  /**
+   * The options that were given and that a member of a running cluster does not have.
+   *
+   * @param addresses of its host
+   */
+  List<String> differences(
+      ClusterPlan plan, ClusterPlan.Member member, List<HostAddress> addresses) {
+    ClusterPlan.MountSettings given = settings(Optional.of(plan));
+    ClusterPlan.MountSettings has = member.settings();
+    List<String> found = new ArrayList<>();
+    if (memory != null && !memory.equals(has.memory())) {
+      found.add("--memory");
+    }
+    if (memoryDirectory != null && !given.memoryDirectory().equals(has.memoryDirectory())) {
+      found.add("--memory-dir");
+    }
+    if (!mountOptions.isEmpty() && !mountOptions.equals(has.options())) {
+      found.add("-o " + ShellWords.quote(String.join(",", mountOptions)));
+    }
+    if (network().isPresent()
+        && addresses.stream()
+            .noneMatch(
+                one ->
+                    one.ip().equals(member.ip()) && NetworkChoice.matches(network().get(), one))) {
+      found.add("--network");
+    }
+    if (fabric != FabricRequest.Wish.AUTO
+        && (fabric == FabricRequest.Wish.VERBS) != plan.network().rdma()) {
+      found.add("--fabric");
+    }
+    if (replicas != null && replicas != plan.replicas().size()) {
+      found.add("--meta-replicas");
+    }
+    return found;
   }
 
   /** What is not given is as on the first host of the running cluster. */

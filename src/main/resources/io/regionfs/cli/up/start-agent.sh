@@ -46,16 +46,26 @@ bring() {
   trap - EXIT HUP PIPE TERM
 }
 
+# Slurm may send the warning before a job's time limit to every process of every step. The agent's children inherit what is
+# ignored here; for SIGTERM see Agent. The JVM needs a signal for itself, which is SIGUSR2 by default.
+become_agent() {
+  if [ -n "$job" ]; then
+    trap '' HUP INT QUIT USR1 USR2 ALRM XCPU
+    export _JAVA_SR_SIGNUM=60
+  fi
+  exec "$1" agent "$work"
+}
+
 main() {
   cd / || exit 1
   unset REGIONFS_SECRET_FILE REGIONFS_ENCRYPT
   work=$base/regionfs-up-$(id -u)-$name
   program=$work/program-$jar_bytes
   export ROCKSDB_SHAREDLIB_DIR="$work" # a replica that has to unpack that library would leave it in /tmp
-  if is_this_build "$launcher" && is_trusted "$top"; then exec "$top" agent "$work"; fi
-  if is_this_build "$(command -v regionfs)"; then exec "$top" agent "$work"; fi
+  if is_this_build "$launcher" && is_trusted "$top"; then become_agent "$top"; fi
+  if is_this_build "$(command -v regionfs)"; then become_agent "$top"; fi
   { is_ours && is_this_build "$program/scripts/regionfs"; } || bring
-  exec "$program/scripts/regionfs" agent "$work"
+  become_agent "$program/scripts/regionfs"
 }
 
 main

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,9 +37,10 @@ public final class Agent {
     /**
      * Starts a node or a replica in the background, and waits until it is ready.
      *
+     * @param inJob whether it has to survive a SIGTERM, which may be only a warning of Slurm
      * @return its remark for the user, or an empty text
      */
-    String start(List<String> arguments, Path stateDirectory);
+    String start(List<String> arguments, Path stateDirectory, boolean inJob);
 
     /** Unmounts, even if the mount is in use. */
     void detach(Path mountPoint);
@@ -65,6 +67,9 @@ public final class Agent {
         AgentCall.OPEN,
         self -> {
           beats = self.job().isEmpty(); // Slurm watches its hosts itself
+          if (!self.job().isEmpty()) {
+            Signals.register("TERM", () -> endWithJob(self.job()));
+          }
           share = new HostShare(work, self, commands);
           return share().find();
         });
@@ -83,6 +88,7 @@ public final class Agent {
     perform(AgentCall.READ_PROBES, files -> mount().read(files.names()));
     perform(AgentCall.REMOVE_PROBES, files -> mount().remove(files.names()));
     perform(AgentCall.FORGET, hosts -> share().forget(hosts.names()));
+    perform(AgentCall.TAKE_NO_FILES, none -> share().takeNoFiles());
     perform(AgentCall.KEEP, plan -> share().keep(plan));
     answer(AgentCall.COUNT, none -> mount().count());
     perform(AgentCall.REMOVE, none -> share().removeAndAwaitGuards());
@@ -207,6 +213,17 @@ public final class Agent {
     byte[] line = (AgentCall.PREFIX + Json.write(message) + "\n").getBytes(StandardCharsets.UTF_8);
     System.out.write(line, 0, line.length);
     System.out.flush();
+  }
+
+  /** A job may have asked for SIGTERM as the warning before its time limit. */
+  private void endWithJob(String job) {
+    try {
+      if (Slurm.ends(job)) {
+        endBySignal();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // the process ends anyway
+    }
   }
 
   private void endBySignal() {

@@ -61,6 +61,10 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Names, Empty> FORGET =
       new AgentCall<>("forget", Names.class, Empty.class, SHORT);
 
+  /** Keeps new files off the host, as {@code drain} does. */
+  public static final AgentCall<Empty, Empty> TAKE_NO_FILES =
+      new AgentCall<>("take-no-files", Empty.class, Empty.class, SHORT);
+
   /** Lets the host's processes outlive the connection. */
   public static final AgentCall<ClusterPlan, Empty> KEEP =
       new AgentCall<>("keep", ClusterPlan.class, Empty.class, SHORT);

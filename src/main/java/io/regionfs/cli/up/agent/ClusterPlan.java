@@ -60,6 +60,20 @@ public record ClusterPlan(
         id, mountPoint, job, false, access, network, stageOut, stageOutFrom, replicas, members);
   }
 
+  ClusterPlan withoutJob() {
+    return new ClusterPlan(
+        id,
+        mountPoint,
+        "",
+        provisional,
+        access,
+        network,
+        stageOut,
+        stageOutFrom,
+        replicas,
+        members);
+  }
+
   public ClusterPlan with(List<Member> all) {
     return new ClusterPlan(
         id, mountPoint, job, provisional, access, network, stageOut, stageOutFrom, replicas, all);

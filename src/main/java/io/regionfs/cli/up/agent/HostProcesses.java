@@ -3,6 +3,7 @@ package io.regionfs.cli.up.agent;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.MoveMessages;
 import io.regionfs.daemon.Launch;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.LentDirectory;
@@ -38,6 +39,7 @@ final class HostProcesses {
 
   private final WorkDirectory work;
   private final String host;
+  private final boolean inJob;
   private final Path mountPoint;
   private final Agent.Commands commands;
   private final RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
@@ -45,6 +47,7 @@ final class HostProcesses {
   HostProcesses(WorkDirectory work, AgentCall.Open self, Agent.Commands commands) {
     this.work = work;
     this.host = self.host();
+    this.inJob = !self.job().isEmpty();
     this.mountPoint = Directories.mountPoint(Path.of(self.mountPoint()), MountTable.now());
     this.commands = commands;
   }
@@ -85,7 +88,7 @@ final class HostProcesses {
       if (plan.replicas().get(i).host().equals(host)
           && (plan.provisional() || hasReplica())
           && processOf(work.replica()).isEmpty()) {
-        commands.start(replicaCommand(plan, i), Directories.makePrivate(work.replica()));
+        commands.start(replicaCommand(plan, i), Directories.makePrivate(work.replica()), inJob);
       }
     }
   }
@@ -93,7 +96,9 @@ final class HostProcesses {
   /** Starts the node, unless it runs. */
   AgentCall.Mounted mount(ClusterPlan plan) {
     String remark =
-        nodeRuns() ? "" : commands.start(nodeCommand(plan), Directories.makePrivate(work.node()));
+        nodeRuns()
+            ? ""
+            : commands.start(nodeCommand(plan), Directories.makePrivate(work.node()), inJob);
     return new AgentCall.Mounted(entry().map(RunningMounts.Entry::lentBytes).orElse(0L), remark);
   }
 
@@ -139,6 +144,11 @@ final class HostProcesses {
     } catch (CommandException e) {
       return; // it has never joined, or has to stay because of its files
     }
+  }
+
+  void takeNoFiles() {
+    MoveMessages.Drain request = new MoveMessages.Drain(nameOf(host), true);
+    entry().ifPresent(node -> node.control().ask(ControlCommand.DRAIN, request));
   }
 
   /** An older node cannot be frozen. The stage-out then relies on its second listing. */

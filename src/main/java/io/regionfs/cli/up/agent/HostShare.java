@@ -28,7 +28,7 @@ import java.util.concurrent.TimeUnit;
  * <table>
  *   <caption>The first row that applies decides</caption>
  *   <tr><td>the agent has started no process<td>all stays
- *   <tr><td>the agent is a step of a job and gets a signal<td>all is removed
+ *   <tr><td>the agent is a step of a job that ends<td>all is removed
  *   <tr><td>the host is new and was not kept<td>all is removed; in a running cluster after a drain
  *   <tr><td>the agent is a step of a job<td>it stays as a guard, because Slurm ends a step's
  *       processes with it
@@ -178,9 +178,14 @@ final class HostShare {
     processes.freeze(true);
   }
 
+  void takeNoFiles() {
+    processes.takeNoFiles();
+  }
+
+  /** Without a step of the job, a host's share does not end with it. */
   synchronized void keep(ClusterPlan plan) throws IOException {
     checkNotEnding();
-    work.store(plan);
+    work.store(self.job().isEmpty() ? plan.withoutJob() : plan);
     rollsBack = false;
   }
 

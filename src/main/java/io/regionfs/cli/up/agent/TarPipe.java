@@ -113,7 +113,8 @@ final class TarPipe {
   }
 
   static Process start(Path directory, List<String> command) throws IOException {
-    ProcessBuilder builder = new ProcessBuilder(command).directory(directory.toFile());
+    ProcessBuilder builder =
+        new ProcessBuilder(Slurm.ignoringSigterm(command)).directory(directory.toFile());
     builder.environment().remove("TAR_OPTIONS");
     builder.environment().put("LC_ALL", "C"); // patterns must match names that are not UTF-8
     return builder.start();

@@ -75,6 +75,18 @@ public record WorkDirectory(Path path) {
     return Optional.empty();
   }
 
+  /** The clusters that this host has started, at any mount point. */
+  public static List<ClusterPlan> notedPlans() throws IOException {
+    List<ClusterPlan> plans = new ArrayList<>();
+    for (Path path : new WorkDirectory(DEFAULT_PARENT).entries("regionfs-up-" + user() + "-*-")) {
+      WorkDirectory note = new WorkDirectory(path);
+      if (note.isOurs()) {
+        note.plan().ifPresent(plans::add);
+      }
+    }
+    return plans;
+  }
+
   private static String user() {
     return Integer.toUnsignedString(Processes.ownUser());
   }

@@ -21,13 +21,16 @@ class JobChangesTest {
 
   private final TreeCopy copier = new TreeCopy(new AtomicLong());
   private final JobChanges changes = new JobChanges(new AtomicLong());
-  @TempDir Path source;
-  @TempDir Path cluster;
-  @TempDir Path elsewhere;
+  private Path source = Path.of("");
+  private Path cluster = Path.of("");
+  private Path elsewhere = Path.of("");
   private StagedInput input = StagedInput.NONE;
 
   @BeforeEach
-  void stageIn() throws Exception {
+  void stageIn(@TempDir Path top) throws Exception {
+    source = Files.createDirectory(top.resolve("source"));
+    cluster = Files.createDirectory(top.resolve("cluster"));
+    elsewhere = Files.createDirectory(top.resolve("elsewhere"));
     for (String name : List.of("a", "b")) {
       Files.setLastModifiedTime(Files.writeString(source.resolve(name), "input"), OLD);
     }
