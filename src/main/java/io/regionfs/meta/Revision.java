@@ -14,6 +14,12 @@ public final class Revision {
   /** Times follow a clock that was set back: see {@link io.regionfs.model.ChangeTimes}. */
   public static final int FOLLOWS_CLOCK = 1;
 
+  /** The inodes of a cache keep their write bits, and its files their numbers across versions. */
+  public static final int CACHES_KEEP_IDENTITY = 3;
+
+  /** Eviction also removes emptied directories and dangling symbolic links. */
+  public static final int EVICTS_LEFTOVERS = 3;
+
   /** A node that has ended is not forgotten while directories are delegated to it. */
   public static final int KEEPS_HOLDERS = 1;
 

@@ -111,6 +111,7 @@ final class Evictions implements AutoCloseable {
 
   /** Called after a command was applied, with the replica's write lock held. */
   void applied(Command command, Reply reply, Changes changes) {
+    index.onRevision(command.getRevision());
     boolean before = needed;
     needed = replica.read(EvictionIndex::isNeeded);
     Operation operation = command.getOperation();

@@ -88,16 +88,22 @@ final class Evictor implements AutoCloseable {
 
   /** The answers to the recalls tell of the latest opens. Such a file is no longer the oldest. */
   private CompletableFuture<Reply> commit(EvictReason reason, List<Victim> victims) {
-    Map<Long, Long> opened = new HashMap<>();
-    victims.forEach(victim -> opened.put(victim.getInode(), index.openedAt(victim.getInode())));
+    Map<Long, Long> used = new HashMap<>();
+    victims.forEach(victim -> used.put(victim.getInode(), lastUse(reason, victim)));
     Predicate<Victim> stillDue =
-        victim ->
-            reason != EvictReason.EVICT_REASON_ROOM
-                || opened.getOrDefault(victim.getInode(), 0L) == index.openedAt(victim.getInode());
+        victim -> used.getOrDefault(victim.getInode(), 0L) == lastUse(reason, victim);
     return caches.guard(
         Request.getDefaultInstance(),
         operation(reason, victims),
         () -> proposals.propose(operation(reason, victims.stream().filter(stillDue).toList())));
+  }
+
+  private long lastUse(EvictReason reason, Victim victim) {
+    return switch (reason) {
+      case EVICT_REASON_ROOM -> index.openedAt(victim.getInode());
+      case EVICT_REASON_AGE -> index.writtenAt(victim.getInode());
+      default -> 0;
+    };
   }
 
   private static Operation operation(EvictReason reason, List<Victim> victims) {

@@ -167,6 +167,39 @@ class EvictionTest {
   }
 
   @Test
+  void aWriteCountsAsAUse() throws InterruptedException {
+    limit(3, 0);
+    ModelFile slow = write(alpha, cache);
+    slow.descriptors.put(alpha, alpha.files().open(slow.inode, O_RDWR, CALLER));
+    List<ModelFile> quick = writeMany(alpha, cache, 2);
+    slow.write(alpha, 0, new byte[1], false);
+    slow.close(alpha);
+    cluster.eventually(
+        () -> assertThat(cluster.metadata().attributes(slow.inode).atHome()).isFalse());
+
+    write(alpha, cache);
+
+    assertThat(exists(slow)).isTrue();
+    assertThat(quick.stream().map(this::exists)).containsExactly(false, true);
+  }
+
+  @Test
+  void directoriesAndLinksOfEvictedEntriesDoNotFillAQuota() {
+    limit(30, 0);
+    InodeId unused = directory(cache, "unused");
+    ModelFile previous = write(alpha, cache, 0);
+    for (int i = 0; i < 40; i++) {
+      ModelFile entry =
+          write(i % 2 == 0 ? alpha : beta, directory(directory(cache, "key" + i), "sub"), 0);
+      byte[] target = ("key" + i + "/sub/f" + (i + 1)).getBytes(UTF_8);
+      var link = alpha.files().makeSymlink(cache, Name.of("link" + i), target, CALLER);
+      assertThat(exists(previous)).as("the entry before %s", link).isTrue();
+      previous = entry;
+    }
+    assertThat(beta.files().lookup(cache, Name.of("unused")).inode()).isEqualTo(unused);
+  }
+
+  @Test
   void writersOfSeveralHostsShareAQuota() throws Exception {
     limit(0, 8 * FILE_BYTES);
     InodeId other = directory(cache, "other");

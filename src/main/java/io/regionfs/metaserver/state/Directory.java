@@ -72,6 +72,10 @@ final class Directory extends Inode {
     }
   }
 
+  boolean hasHadEntries() {
+    return nextCookie != FIRST_COOKIE;
+  }
+
   boolean isEmpty() {
     return entries.size() == 0;
   }

@@ -105,12 +105,31 @@ final class EvictCommand {
   }
 
   /**
+   * As {@link #victim}, for a file whose times may hide its last write.
+   *
+   * @param written no earlier than that write, in nanoseconds since 1970
+   */
+  @Nullable Victim expired(Inode file, List<Place> places, long written) {
+    return victim(
+        file,
+        places.stream()
+            .filter(
+                place ->
+                    inodes.find(place.directory()) instanceof Directory parent
+                        && ruleOf(parent).isOver(written, now))
+            .toList());
+  }
+
+  /**
    * A file without a settled size may be written by passthrough while its node restarts. A lost
    * file loses its name although it is open, so that the next program does not get EIO. Room is
    * made only if all names go.
    */
   private List<Place> removable(Inode file, List<Place> places) {
     boolean inUse = file.opens != null || file.isAtHome();
+    if (Leftovers.isCandidate(inodes, file)) {
+      return removableLeftover(file, places);
+    }
     if (!isEvictable(inodes, file)
         || EvictionRule.isPinned(file)
         || (inUse && reason != EvictReason.EVICT_REASON_LOST)) {
@@ -120,6 +139,24 @@ final class EvictCommand {
     return reason == EvictReason.EVICT_REASON_ROOM && removable.size() != file.links
         ? List.of()
         : removable;
+  }
+
+  private List<Place> removableLeftover(Inode inode, List<Place> places) {
+    if (reason != EvictReason.EVICT_REASON_ROOM
+        || places.size() != 1
+        || (!inode.isDirectory() && inode.links != 1)) {
+      return List.of();
+    }
+    Directory parent = parentOf(inodes, places.get(0), inode);
+    return parent != null
+            && ruleOf(parent).evicts(parent, inode)
+            && Leftovers.is(inodes, parent, inode, ruleOf(parent).top())
+        ? places
+        : List.of();
+  }
+
+  private EvictionRule ruleOf(Directory directory) {
+    return rules.computeIfAbsent(directory.id, id -> EvictionRule.of(inodes, directory));
   }
 
   /** Whether it is a regular file with lent memory, of which the service knows everything. */
@@ -134,7 +171,7 @@ final class EvictCommand {
     if (parent == null) {
       return false;
     }
-    EvictionRule rule = rules.computeIfAbsent(parent.id, id -> EvictionRule.of(inodes, parent));
+    EvictionRule rule = ruleOf(parent);
     return switch (reason) {
       case EVICT_REASON_ROOM -> rule.evicts(parent, file);
       case EVICT_REASON_AGE -> rule.expires(parent, file, now);

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.Exports.Place;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Evict;
@@ -8,6 +9,7 @@ import io.regionfs.proto.EvictingDirectories;
 import io.regionfs.proto.EvictingDirectory;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Rename;
+import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.Victim;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -23,9 +25,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files below directories that evict, in the order of their last opens. Only the leader has it,
- * for one term: opens are not worth a commit. A file that has not been opened in the term is
- * ordered by its access and modification times.
+ * The files below directories that evict, in the order of their last opens or writes. Only the
+ * leader has it, for one term: opens are not worth a commit. A file that has not been opened in the
+ * term is ordered by its access and modification times.
+ *
+ * <p>Directories and symbolic links are here too, as they may become {@link Leftovers}.
  *
  * <p>Commands on single files update the index as they are applied, and an {@link EvictionSweep}
  * finds the rest. An outdated index costs order, never a file: see {@link EvictCommand}.
@@ -41,20 +45,32 @@ public final class EvictionIndex {
   private final Map<Long, File> files = new HashMap<>();
   private final Map<Long, Tree> trees = new TreeMap<>();
 
+  private volatile boolean evictsLeftovers;
+
   /** One file. Guarded by the index. */
   static final class File {
     final long inode;
     List<Place> names = List.of();
 
-    /** In nanoseconds since 1970. */
+    /** Of the last open or write, in nanoseconds since 1970. */
     long opened;
 
+    /** No earlier than the last write, also if a program has set the file's time back. */
+    volatile long written;
+
+    /** What {@link Inode#writtenAt} was when the index last looked. */
+    private long writtenByTimes;
+
+    final boolean regular;
     private long bytes;
     private @Nullable Tree tree;
 
-    private File(long inode, long opened) {
-      this.inode = inode;
+    private File(Inode inode, long opened) {
+      this.inode = inode.id;
       this.opened = opened;
+      this.written = inode.ctime();
+      this.writtenByTimes = inode.writtenAt();
+      this.regular = inode.home() != 0;
     }
   }
 
@@ -65,6 +81,9 @@ public final class EvictionIndex {
     /** Those that may be evicted to make room when they are closed. */
     final NavigableSet<File> order = new TreeSet<>(OLDEST_FIRST);
 
+    /** The same for symbolic links and emptied directories. */
+    final NavigableSet<File> leftovers = new TreeSet<>(OLDEST_FIRST);
+
     /** The memory of the files in {@link #order}. */
     long orderedBytes;
 
@@ -72,6 +91,10 @@ public final class EvictionIndex {
 
     private Tree(long top) {
       this.top = top;
+    }
+
+    private NavigableSet<File> orderOf(File file) {
+      return file.regular ? order : leftovers;
     }
   }
 
@@ -92,6 +115,17 @@ public final class EvictionIndex {
 
   synchronized List<File> files() {
     return List.copyOf(files.values());
+  }
+
+  /** A node has sent a command of this revision, so all replicas know it. */
+  public void onRevision(int revision) {
+    if (revision >= Revision.EVICTS_LEFTOVERS) {
+      evictsLeftovers = true;
+    }
+  }
+
+  boolean evictsLeftovers() {
+    return evictsLeftovers;
   }
 
   /** The caller holds the monitor. */
@@ -116,8 +150,13 @@ public final class EvictionIndex {
     }
     for (int i = 0; i < changes.count(); i++) {
       File file = files.get(changes.inode(i));
-      if (file != null) {
-        refresh(inodes, file, directory -> EvictionRule.of(inodes, directory));
+      Inode inode =
+          file == null
+              ? null
+              : refresh(inodes, file, directory -> EvictionRule.of(inodes, directory));
+      if (file != null && inode != null && inode.writtenAt() != file.writtenByTimes) {
+        file.writtenByTimes = inode.writtenAt();
+        written(file, Math.min(names.lastStamp(), inode.writtenAt()));
       }
       directories |=
           (operation.hasSetXattr() || operation.hasRemoveXattr())
@@ -134,16 +173,40 @@ public final class EvictionIndex {
           opened(operation.getOpen().getInode(), now, 0);
         }
       }
+      case SET_ATTRIBUTES -> {
+        SetAttributes change = operation.getSetAttributes();
+        File file = files.get(change.getInode());
+        if (file != null && change.hasMtime()) { // it hides the writes before it
+          written(file, now);
+        }
+      }
       default -> {}
     }
     return directories;
+  }
+
+  private void written(File file, long time) {
+    file.written = Math.max(file.written, time);
+    reorder(file, Math.max(file.opened, time));
+  }
+
+  private void reorder(File file, long opened) {
+    NavigableSet<File> order = file.tree == null ? null : file.tree.orderOf(file);
+    boolean ordered = order != null && order.remove(file);
+    file.opened = opened;
+    if (order != null && ordered) {
+      order.add(file);
+    }
   }
 
   private void count(Evict evict, Inodes inodes) {
     for (Victim victim : evict.getVictimsList()) {
       File file = files.get(victim.getInode());
       Inode inode = inodes.find(victim.getInode());
-      if (file != null && file.tree != null && (inode == null || inode.links == 0)) {
+      if (file != null
+          && file.regular
+          && file.tree != null
+          && (inode == null || inode.links == 0)) {
         EvictingDirectory.Builder counts = file.tree.counts;
         switch (evict.getReason()) {
           case EVICT_REASON_ROOM -> counts.setEvicted(counts.getEvicted() + 1);
@@ -175,7 +238,7 @@ public final class EvictionIndex {
         boolean known = files.containsKey(entry.inode);
         add(inodes, new Place(directory, entry), now, each -> EvictionRule.of(inodes, each));
         File file = files.get(entry.inode);
-        if (!known && file != null && file.tree != null) {
+        if (!known && file != null && file.regular && file.tree != null) {
           file.tree.counts.setMisses(file.tree.counts.getMisses() + 1);
         }
       }
@@ -185,7 +248,9 @@ public final class EvictionIndex {
   /** Adds a name, if it is one of a file that may be removed. */
   synchronized void add(
       Inodes inodes, Place place, long opened, Function<Directory, EvictionRule> rules) {
-    File file = files.computeIfAbsent(place.entry().inode, inode -> new File(inode, opened));
+    File file =
+        files.computeIfAbsent(
+            place.entry().inode, id -> new File(inodes.of(place.entry()), opened));
     if (!file.names.contains(place)) {
       file.names = Stream.concat(file.names.stream(), Stream.of(place)).toList();
       Inode unused = refresh(inodes, file, rules);
@@ -210,7 +275,9 @@ public final class EvictionIndex {
       }
     }
     file.names = List.copyOf(names);
-    if (inode == null || names.isEmpty() || !EvictCommand.isEvictable(inodes, inode)) {
+    if (inode == null
+        || names.isEmpty()
+        || !(EvictCommand.isEvictable(inodes, inode) || Leftovers.isCandidate(inodes, inode))) {
       file.names = List.of();
       files.remove(file.inode, file);
       return null;
@@ -218,6 +285,13 @@ public final class EvictionIndex {
     file.bytes = inode.allocatedBytes();
     Tree tree = trees.computeIfAbsent(top, Tree::new);
     file.tree = tree;
+    if (!file.regular) {
+      if (evicting > 0
+          && (!(inode instanceof Directory directory) || Leftovers.isEmptied(inodes, directory))) {
+        tree.leftovers.add(file);
+      }
+      return inode;
+    }
     tree.counts.setFiles(tree.counts.getFiles() + 1).setBytes(tree.counts.getBytes() + file.bytes);
     if (evicting == inode.links && !EvictionRule.isPinned(inode)) {
       tree.order.add(file);
@@ -228,12 +302,14 @@ public final class EvictionIndex {
 
   private static void leaveTree(File file) {
     Tree tree = file.tree;
-    if (tree != null) {
+    file.tree = null;
+    if (tree != null && !file.regular) {
+      tree.leftovers.remove(file);
+    } else if (tree != null) {
       tree.counts
           .setFiles(tree.counts.getFiles() - 1)
           .setBytes(tree.counts.getBytes() - file.bytes);
       tree.orderedBytes -= tree.order.remove(file) ? file.bytes : 0;
-      file.tree = null;
     }
   }
 
@@ -254,11 +330,7 @@ public final class EvictionIndex {
     Tree tree = file == null ? null : file.tree;
     if (file != null && tree != null) {
       tree.counts.setHits(tree.counts.getHits() + hits);
-      boolean ordered = tree.order.remove(file);
-      file.opened = Math.max(file.opened, time);
-      if (ordered) {
-        tree.order.add(file);
-      }
+      reorder(file, Math.max(file.opened, time));
     }
   }
 
@@ -266,6 +338,12 @@ public final class EvictionIndex {
   public synchronized long openedAt(long inode) {
     File file = files.get(inode);
     return file == null ? 0 : file.opened;
+  }
+
+  /** As {@link File#written}; 0 if the file is not in the index. */
+  public synchronized long writtenAt(long inode) {
+    File file = files.get(inode);
+    return file == null ? 0 : file.written;
   }
 
   /** The directories that evict, with their counts. */

@@ -109,9 +109,11 @@ record EvictionRule(
 
   /** Whether it was last written longer ago than the time to live, in nanoseconds since 1970. */
   boolean expires(Directory parent, Inode file, long now) {
-    return ttl != null
-        && now - file.writtenAt() >= TimeUnit.SECONDS.toNanos(ttlSeconds)
-        && ttl.mayRemove(parent, file);
+    return ttl != null && isOver(file.writtenAt(), now) && ttl.mayRemove(parent, file);
+  }
+
+  boolean isOver(long written, long now) {
+    return now - written >= TimeUnit.SECONDS.toNanos(ttlSeconds);
   }
 
   /** Whether the inode is a directory that switches eviction or expiry on. */
@@ -121,6 +123,10 @@ record EvictionRule(
 
   static boolean isPinned(Inode inode) {
     return value(inode, PINNED) != null;
+  }
+
+  static boolean hasAttribute(Inode inode) {
+    return value(inode, EVICT) != null || value(inode, TTL) != null || isPinned(inode);
   }
 
   static boolean isAttribute(ByteString name) {

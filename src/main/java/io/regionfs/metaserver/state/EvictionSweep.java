@@ -82,9 +82,8 @@ public final class EvictionSweep {
     }
     for (Entry entry : entries) {
       Inode inode = inodes.of(entry);
-      if (!inode.isDirectory()) {
-        index.add(inodes, new Place(id, entry), inode.usedAt(now), rules);
-      } else if (!EvictionRule.isTop(inode)) {
+      index.add(inodes, new Place(id, entry), inode.usedAt(now), rules);
+      if (inode.isDirectory() && !EvictionRule.isTop(inode)) {
         directories.add(inode.id);
       }
     }
@@ -102,9 +101,12 @@ public final class EvictionSweep {
     for (int i = 0; i < STEP && files.hasNext(); i++) {
       EvictionIndex.File file = files.next();
       Inode inode = index.refresh(inodes, file, rules);
-      if (inode != null) {
+      if (inode != null && EvictCommand.isEvictable(inodes, inode)) {
         boolean isLost = lost.test(inode.id, inode.layout());
-        Victim victim = (isLost ? byLoss : byAge).victim(inode, file.names);
+        Victim victim =
+            isLost
+                ? byLoss.victim(inode, file.names)
+                : byAge.expired(inode, file.names, file.written);
         if (victim != null) {
           (isLost ? vanished : expired).add(victim);
         }
@@ -117,8 +119,9 @@ public final class EvictionSweep {
     return delegated;
   }
 
+  /** Without the files that were written since they were found. */
   public List<Victim> expired() {
-    return expired;
+    return expired.stream().filter(victim -> index.writtenAt(victim.getInode()) < now).toList();
   }
 
   public List<Victim> lost() {

@@ -51,10 +51,16 @@ public final class VictimChoice {
 
   /**
    * @param gain what the removal of a file frees; {@link Use#NONE}: the file is of no use
-   * @param spared the file that needs the room
+   * @param spared the inodes that need the room
+   * @param leftovers whether {@link Leftovers} are chosen too
    */
   private record Need(
-      Predicate<Tree> trees, Function<Inode, Use> gain, Use least, Use most, long spared) {}
+      Predicate<Tree> trees,
+      Function<Inode, Use> gain,
+      Use least,
+      Use most,
+      List<Long> spared,
+      boolean leftovers) {}
 
   /**
    * @param now in nanoseconds since 1970
@@ -85,7 +91,12 @@ public final class VictimChoice {
     NodeId id = new NodeId(host);
     return choose(
         new Need(
-            tree -> true, file -> gainAt(id, file), new Use(0, least), new Use(0, most), spared));
+            tree -> true,
+            file -> gainAt(id, file),
+            new Use(0, least),
+            new Use(0, most),
+            List.of(spared),
+            false));
   }
 
   private static Use gainAt(NodeId host, Inode file) {
@@ -108,7 +119,7 @@ public final class VictimChoice {
   public List<Integer> homesOfOldest(IntPredicate hosts) {
     Use eighth = new Use(evictable(tree -> true).inodes() / 8 + 1, 0);
     Function<Inode, Use> gain = file -> hosts.test(file.home()) ? Use.ONE_INODE : Use.NONE;
-    return choose(new Need(tree -> true, gain, Use.NONE, eighth, 0)).victims.stream()
+    return choose(new Need(tree -> true, gain, Use.NONE, eighth, List.of(), false)).victims.stream()
         .map(victim -> inodes.get(victim.getInode()).home())
         .distinct()
         .toList();
@@ -125,7 +136,10 @@ public final class VictimChoice {
         Chosen chosen =
             choose(
                 need(
-                    quota, least, lacking(demand.use().plus(reserve).plus(reserve), left), demand));
+                    quota,
+                    least,
+                    lacking(demand.use().plus(reserve).plus(reserve), left),
+                    operation));
         return chosen.enough ? chosen : new Chosen(List.of(), 0, false, chosen.closing);
       }
     }
@@ -150,7 +164,7 @@ public final class VictimChoice {
       if (isShort(quota)) {
         Use reserve = reserve(quota);
         return choose(
-            need(quota, Use.NONE, lacking(reserve.plus(reserve), quotas.left(quota)), demand));
+            need(quota, Use.NONE, lacking(reserve.plus(reserve), quotas.left(quota)), operation));
       }
     }
     return Chosen.NOT_NEEDED;
@@ -174,13 +188,16 @@ public final class VictimChoice {
     return wanted <= 0 || wanted <= left ? 0 : wanted - left;
   }
 
-  private Need need(Quota quota, Use least, Use most, QuotaDemand demand) {
+  private Need need(Quota quota, Use least, Use most, Operation operation) {
+    List<Long> spared = new ArrayList<>(NamedInodes.of(operation));
+    spared.add(QuotaDemand.of(inodes, operation).inode());
     return new Need(
         tree -> overlaps(tree, quota),
         file -> quotas.quotas(file.quota, file.uid).contains(quota) ? quotas.use(file) : Use.NONE,
         least,
         most,
-        demand.inode());
+        spared,
+        index.evictsLeftovers());
   }
 
   private boolean overlaps(Tree tree, Quota quota) {
@@ -203,14 +220,23 @@ public final class VictimChoice {
     synchronized (index) {
       index.trees().stream()
           .filter(need.trees)
-          .forEach(tree -> advance(next, tree.order.iterator()));
+          .forEach(
+              tree -> {
+                advance(next, tree.order.iterator());
+                if (need.leftovers) {
+                  advance(next, tree.leftovers.iterator());
+                }
+              });
       while (!next.isEmpty()
           && (!need.least.fitsInto(freed)
               || (!need.most.fitsInto(freed) && victims.size() < MOST_AHEAD))) {
         Cursor cursor = next.remove();
+        if (!cursor.file.regular && freed.inodes() >= need.most.inodes()) {
+          continue; // leftovers free no bytes
+        }
         advance(next, cursor.rest);
         Inode file = inodes.find(cursor.file.inode);
-        Use gain = file == null || file.id == need.spared ? Use.NONE : need.gain.apply(file);
+        Use gain = file == null || need.spared.contains(file.id) ? Use.NONE : need.gain.apply(file);
         if (file != null && !gain.equals(Use.NONE)) {
           Victim victim = check.victim(file, cursor.file.names);
           if (victim != null) {

@@ -15,6 +15,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.Caller;
 import io.regionfs.proto.Evict;
 import io.regionfs.proto.EvictReason;
+import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.RemoveXattr;
 import io.regionfs.proto.Reply;
@@ -27,6 +28,8 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** What happens between the leader's choice of a file and the command that removes it. */
 class EvictCommandTest {
@@ -167,6 +170,50 @@ class EvictCommandTest {
     assertThat(evict(EVICT_REASON_AGE, "f")).isFalse();
     assertThat(evict(EVICT_REASON_LOST, "f")).isTrue();
     assertThat(tree.exists(file)).isTrue();
+  }
+
+  private boolean evictsLeftover(long inode, String name) {
+    Victim.Builder victim = Victim.newBuilder().setInode(inode);
+    victim.addNamesBuilder().setParent(cache).setName(bytes(name));
+    Evict.Builder evict = Evict.newBuilder().setReason(EVICT_REASON_ROOM).addVictims(victim);
+    return tree.run(Operation.newBuilder().setEvict(evict)).getEvicted().getInodesCount() > 0;
+  }
+
+  @Test
+  void onlyAnEmptiedDirectoryWithoutSettingsIsEvicted() {
+    assertThat(evictsLeftover(inode(tree.directory(cache, "unused")), "unused")).isFalse();
+    assertThat(evictsLeftover(below, "below")).isFalse();
+    tree.unlink(below, "f");
+    tree.quota(below, 5);
+    assertThat(evictsLeftover(below, "below")).isFalse();
+    tree.quota(below, 0);
+    assertThat(evictsLeftover(below, "below")).isTrue();
+
+    long pinned = inode(tree.directory(cache, "pinned"));
+    tree.file(pinned, "f");
+    tree.unlink(pinned, "f");
+    set(pinned, Metadata.PINNED, "1");
+    assertThat(evictsLeftover(pinned, "pinned")).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "below/gone, true",
+    "../cache/./gone/x, true",
+    "/mnt/regions/cache/below/gone, true",
+    "below/f, false",
+    "below, false",
+    "/mnt/regions/cache/below/f, false",
+    "../outside, false",
+    "../../cache/gone, false",
+    "/usr/lib/gone, false"
+  })
+  void onlyALinkToAMissingNameInsideIsEvicted(String target, boolean evicted) {
+    long link =
+        inode(
+            tree.create(
+                Tree.creation(cache, "link", FileType.FILE_TYPE_SYMLINK).setTarget(bytes(target))));
+    assertThat(evictsLeftover(link, "link")).isEqualTo(evicted);
   }
 
   @Test
