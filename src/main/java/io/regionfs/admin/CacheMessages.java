@@ -12,8 +12,10 @@ public final class CacheMessages {
    *
    * @param origin absolute, without symbolic links
    * @param user with whose rights the origin is read; null: the user of the mount
+   * @param share true: only the modes and ACLs within the origin decide who may read the cache
    */
-  public record Add(long directory, String origin, @Nullable Long user) implements Json.Sparse {}
+  public record Add(long directory, String origin, @Nullable Long user, @Nullable Boolean share)
+      implements Json.Sparse {}
 
   /**
    * @param host the number of the host whose import is meant; 0: begin one
@@ -23,9 +25,10 @@ public final class CacheMessages {
   /**
    * How far an import is.
    *
-   * @param files that the origin has, as far as it was examined
+   * @param files that the cache has, as far as it was examined
    * @param added this and the next four count names of all types
    * @param remarks about the first few that were left out or have failed
+   * @param restricted a path that admits fewer users than its mode says; null: there is none
    */
   public record Import(
       String origin,
@@ -38,7 +41,9 @@ public final class CacheMessages {
       long removed,
       long leftOut,
       long failed,
-      List<String> remarks) {}
+      List<String> remarks,
+      @Nullable String restricted)
+      implements Json.Sparse {}
 
   /** Removes the files of a cache for some seconds. */
   public record Remove(long directory) {}

@@ -64,7 +64,7 @@ public final class ControlServer implements AutoCloseable {
           64,
           4 << 20,
           Duration.ofSeconds(20),
-          "permission denied: only root may do this on root's mount. Other users can run cache, region, du, top, 'quota list' and 'host list'");
+          "permission denied: only root may do this on root's mount. Other users can run cache, prefetch, region, du, top, 'quota list' and 'host list'");
 
   /**
    * @param waiting how many connections may wait for a thread; more are closed at once

@@ -9,8 +9,12 @@ import org.jspecify.annotations.Nullable;
 public final class HostMessages {
   private HostMessages() {}
 
-  /** All hosts, also those that are away. */
-  public record Hosts(List<Host> hosts) {}
+  /**
+   * All hosts, also those that are away.
+   *
+   * @param self the name of this host, for a user who cannot ask for its status; else null
+   */
+  public record Hosts(List<Host> hosts, @Nullable String self) implements Json.Sparse {}
 
   /** A member of the cluster. */
   public record Host(

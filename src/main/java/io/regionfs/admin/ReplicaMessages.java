@@ -16,9 +16,11 @@ public final class ReplicaMessages {
   /**
    * The next files that one host has not finished yet.
    *
-   * @param bytesLeft of all its unfinished files; 0: unknown
+   * @param bytesLeft the memory that all its unfinished files need; 0: unknown
+   * @param paths of the inodes, as in {@link ControlClient#pathInMount}; only on the socket for all
+   *     users
    */
-  public record Files(long host, List<Long> inodes, long bytesLeft) {}
+  public record Files(long host, List<Long> inodes, long bytesLeft, List<String> paths) {}
 
   /** One report for each host, in their order. */
   public record Reports(List<Report> hosts) {}

@@ -14,6 +14,12 @@ public final class ReplicaRun {
 
   private static final int MOST_TOGETHER = 1_000;
 
+  /** A request to the socket for all users has a limit. Its paths take at most half of that. */
+  private static final int MOST_PATH_CHARS = 2 << 20;
+
+  /** A cached replica takes whole pages. */
+  private static final long PAGE_BYTES = 4096;
+
   private final ControlClient node;
   private final ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> command;
   private final long ticket = ThreadLocalRandom.current().nextLong() | 1;
@@ -22,8 +28,13 @@ public final class ReplicaRun {
 
   /**
    * @param path for people
+   * @param pathInMount as in {@link ReplicaMessages.Files#paths}; empty for the mount's owner
    */
-  public record File(String path, long inode, long size) {}
+  public record File(String path, String pathInMount, long inode, long size) {
+    private long memory() {
+      return (size + PAGE_BYTES - 1) & -PAGE_BYTES;
+    }
+  }
 
   /** Files that have failed for the same cause, and the first of them. */
   public record Failure(String cause, long files, String path) {}
@@ -67,8 +78,8 @@ public final class ReplicaRun {
     return hosts.stream().map(Host::result).toList();
   }
 
-  private static long sizeOf(List<File> some) {
-    return some.stream().mapToLong(File::size).sum();
+  private static long memoryOf(List<File> some) {
+    return some.stream().mapToLong(File::memory).sum();
   }
 
   private List<Host> busy() {
@@ -83,7 +94,7 @@ public final class ReplicaRun {
     private List<File> asked = new ArrayList<>();
     private int next;
     private int together = FEWEST_TOGETHER;
-    private long laterBytes = sizeOf(files);
+    private long laterBytes = memoryOf(files);
     private long done;
     private long bytes;
     private long partialBytes;
@@ -95,12 +106,19 @@ public final class ReplicaRun {
     }
 
     ReplicaMessages.Files request() {
-      while (asked.size() < together && next < files.size()) {
-        laterBytes -= files.get(next).size();
+      long chars = asked.stream().mapToLong(file -> file.pathInMount.length()).sum();
+      while (asked.size() < together
+          && next < files.size()
+          && chars < MOST_PATH_CHARS / hosts.size()) {
+        laterBytes -= files.get(next).memory();
+        chars += files.get(next).pathInMount.length();
         asked.add(files.get(next++));
       }
       return new ReplicaMessages.Files(
-          host.id(), asked.stream().map(File::inode).toList(), laterBytes + sizeOf(asked));
+          host.id(),
+          asked.stream().map(File::inode).toList(),
+          laterBytes + memoryOf(asked),
+          chars == 0 ? List.of() : asked.stream().map(File::pathInMount).toList());
     }
 
     void take(ReplicaMessages.Report report) {

@@ -5,6 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.data.OriginRegion;
 import io.regionfs.data.Origins;
 import io.regionfs.data.Region;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -17,6 +18,7 @@ import io.regionfs.proto.Load;
 import io.regionfs.proto.OriginRead;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -59,6 +61,22 @@ public final class OriginFiles {
 
   Region source(Attributes file) {
     return new OriginRegion(file, origins);
+  }
+
+  /** How long a read of the file may wait for peers and its origin together. */
+  long patienceNanos(Attributes file) {
+    Duration timeout = file.hasOrigin() ? origins.timeout() : null;
+    return timeout == null ? Long.MAX_VALUE : timeout.toNanos();
+  }
+
+  /**
+   * Reads from the origin to the start of the buffer.
+   *
+   * @param since when the wait for these bytes began, by System.nanoTime
+   */
+  void readOrigin(InodeId file, long offset, int length, TransferBuffer buffer, long since) {
+    origins.read(
+        file, offset, buffer.address(), length, Duration.ofNanos(System.nanoTime() - since));
   }
 
   /** A command is about to prefetch so many bytes to this host; 0: it does not say. */
@@ -105,7 +123,9 @@ public final class OriginFiles {
     return known != null ? known : origins.cacheOf(file);
   }
 
-  /** Answers a host that begins to fetch or read a file which this host keeps. */
+  /**
+   * Answers a host that begins to fetch or read a file which this host keeps, or is to take over.
+   */
   List<CachedAt> load(Load load) {
     InodeId inode = new InodeId(load.getReplica().getInode());
     CachedReplica known = cached.find(inode);
@@ -116,6 +136,9 @@ public final class OriginFiles {
     Tracker tracker = files.peers().tracker();
     CachedReplica own = files.begin(file, load.getTicket());
     if (own != null) {
+      if (load.getTicket() != 0 && !keeps(file)) {
+        cached.loadsFromOrigin(own); // it has spilled over from its keeper, so it is no duplicate
+      }
       cached.used(own);
       tracker.note(files.peers().own(inode, own.number()));
     }
@@ -162,8 +185,7 @@ public final class OriginFiles {
       InodeId top = replica.cache();
       if (top != null) {
         CacheCounts.Builder one = all.computeIfAbsent(top, key -> CacheCounts.newBuilder());
-        one.setCachedFiles(one.getCachedFiles() + 1)
-            .setCachedBytes(one.getCachedBytes() + replica.presentBytes());
+        one.setCachedBytes(one.getCachedBytes() + replica.presentBytes());
       }
     }
     Map<Long, CacheCounts> built = new HashMap<>();

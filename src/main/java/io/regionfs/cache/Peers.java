@@ -102,6 +102,32 @@ final class Peers {
     return keeper;
   }
 
+  /**
+   * The hosts that may hold a file for which its keeper and this host have no room, the best first.
+   */
+  List<NodeId> spares(InodeId file) {
+    return metadata.recentNodes().stream()
+        .filter(ClusterNode::isLender)
+        .sorted(Comparator.comparingDouble(host -> -weightedRank(file, host)))
+        .skip(1)
+        .map(ClusterNode::id)
+        .filter(host -> !host.equals(self))
+        .toList();
+  }
+
+  /** Has a host begin a replica for a prefetch. Returns it; none if the host has no room. */
+  List<CachedAt> loadAt(NodeId host, InodeId file, long ticket) {
+    Load.Builder load = Load.newBuilder().setReplica(own(file, 0)).setTicket(ticket);
+    try {
+      return ask(host, CacheCall.newBuilder().setLoad(load)).getHoldersList().stream()
+          .filter(holder -> holder.getNode() == host.value())
+          .toList();
+    } catch (FsException e) {
+      failed(host, e);
+      return List.of();
+    }
+  }
+
   private static double weightedRank(InodeId file, ClusterNode host) {
     double uniform = (rank(file, host.id()) >>> 11) * 0x1.0p-53;
     return (host.capacityBytes() + 1) / -Math.log(uniform);

@@ -6,6 +6,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import io.regionfs.model.Seal;
 import io.regionfs.proto.CacheOutcome;
 import io.regionfs.proto.CacheReply;
@@ -50,6 +51,11 @@ final class Prefetches implements AutoCloseable {
   /** The tickets of the prefetches that are larger than this host. */
   private final Set<Long> tooLarge = ConcurrentHashMap.newKeySet();
 
+  /** The size of the smallest file of a prefetch that a host has had no room for. */
+  private final Map<HostOf, Long> refused = new ConcurrentHashMap<>();
+
+  private record HostOf(long ticket, NodeId host) {}
+
   private record Key(long ticket, InodeId inode) {}
 
   Prefetches(Metadata metadata, SealedFiles files) {
@@ -91,7 +97,12 @@ final class Prefetches implements AutoCloseable {
 
   void forgetAbandoned() {
     tasks.values().removeIf(task -> System.nanoTime() - task.askedNanos > ABANDONED_NANOS);
-    tooLarge.removeIf(ticket -> tasks.keySet().stream().noneMatch(key -> key.ticket == ticket));
+    tooLarge.removeIf(this::isOver);
+    refused.keySet().removeIf(host -> isOver(host.ticket));
+  }
+
+  private boolean isOver(long ticket) {
+    return tasks.keySet().stream().noneMatch(key -> key.ticket == ticket);
   }
 
   @Override
@@ -211,7 +222,7 @@ final class Prefetches implements AutoCloseable {
       if (isLoadedHere(file)) {
         return file.size();
       }
-      if (leftToKeeper || !isLoadedElsewhere(file)) {
+      if ((leftToKeeper || !isLoadedElsewhere(file)) && !isSpilledOver(file)) {
         throw new FsException(
             Errno.ENOSPC,
             "the host has no free memory for it: remove files, or give it more --memory");
@@ -236,6 +247,26 @@ final class Prefetches implements AutoCloseable {
       try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
         return file.hasOrigin() && upstream.awaitPeer();
       }
+    }
+
+    /** Keepers get their files by their total memory, so one may be full while others are not. */
+    private boolean isSpilledOver(Attributes file) {
+      for (NodeId host :
+          file.hasOrigin() ? files.peers().spares(file.inode()) : List.<NodeId>of()) {
+        HostOf asked = new HostOf(key.ticket, host);
+        if (file.size() >= refused.getOrDefault(asked, Long.MAX_VALUE)) {
+          continue;
+        }
+        List<CachedAt> holders = files.peers().loadAt(host, file.inode(), key.ticket);
+        if (!holders.isEmpty()) {
+          try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
+            upstream.joined(holders);
+            return upstream.awaitPeer();
+          }
+        }
+        refused.merge(asked, file.size(), Math::min);
+      }
+      return false;
     }
   }
 }

@@ -61,10 +61,11 @@ final class Upstream implements AutoCloseable {
 
   /** Reads a range within the file to the start of the buffer. */
   void read(long offset, int length, TransferBuffer buffer) {
+    long start = System.nanoTime();
     Queue<Peer> left = candidates();
     for (Peer peer = left.peek(); peer != null; peer = left.peek()) {
       try {
-        peer.read(offset, length, buffer);
+        peer.read(offset, length, buffer, start);
         files.counts().peerBytes().add(length);
         return;
       } catch (FsException e) {
@@ -74,7 +75,9 @@ final class Upstream implements AutoCloseable {
       }
     }
     byte[] small = isAllOfSmall(offset, length) ? files.readSmallSource(file) : null;
-    if (!fill(buffer, small)) {
+    if (file.hasOrigin()) {
+      files.origins().readOrigin(file.inode(), offset, length, buffer, start);
+    } else if (!fill(buffer, small)) {
       source().read(offset, length, buffer, ReadSink.into(buffer, length));
     }
     files.counts().sourceBytes().add(length);
@@ -88,7 +91,7 @@ final class Upstream implements AutoCloseable {
     for (Peer peer : candidates()) {
       try {
         for (long offset = 0; offset < file.size(); offset += CachedReplica.PIECE_BYTES) {
-          peer.await(offset, 1);
+          peer.await(offset, 1, System.nanoTime());
         }
         return true;
       } catch (FsException e) {
@@ -205,12 +208,12 @@ final class Upstream implements AutoCloseable {
       this.region = peers.regions().openCopy(file.inode(), host, replica.getNumber());
     }
 
-    void read(long offset, int length, TransferBuffer buffer) {
+    void read(long offset, int length, TransferBuffer buffer, long since) {
       boolean small = isAllOfSmall(offset, length) && !peers.isSilent(host);
       if (small && readSmall(buffer)) {
         return;
       }
-      await(offset, length);
+      await(offset, length, since);
       if (!small || !readSmall(buffer)) {
         region.read(offset, length, buffer, ReadSink.into(buffer, length));
       }
@@ -220,8 +223,12 @@ final class Upstream implements AutoCloseable {
       return fill(buffer, peers.regions().readSmallCached(file.inode(), host));
     }
 
-    /** What the replica lacks would read as zeros. */
-    private void await(long offset, int length) {
+    /**
+     * What the replica lacks would read as zeros.
+     *
+     * @param since when the caller began to wait for the range, also at other peers
+     */
+    private void await(long offset, int length, long since) {
       WantRange range =
           WantRange.newBuilder().setReplica(replica).setOffset(offset).setLength(length).build();
       long start = System.nanoTime();
@@ -231,7 +238,8 @@ final class Upstream implements AutoCloseable {
           whole = reply.getWhole();
           return;
         }
-        if (System.nanoTime() - start > STALL_NANOS) {
+        long now = System.nanoTime();
+        if (now - start > STALL_NANOS || now - since > files.origins().patienceNanos(file)) {
           throw new FsException(Errno.EIO, "node " + host + " does not get the range either");
         }
       }

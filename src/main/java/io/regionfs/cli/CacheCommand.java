@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Map;
@@ -72,6 +73,12 @@ final class CacheCommand implements Runnable {
               paramLabel = "NAME|UID",
               description = "For root: read the origin with the rights of this user.")
           @Nullable String user,
+      @Option(
+              names = "--share",
+              description =
+                  "Admit users by the modes and ACLs within the origin alone, even if a directory"
+                      + " above it or its server refuses them.")
+          boolean share,
       @Mixin JsonOption json,
       @Parameters(paramLabel = "ORIGIN", description = "A directory outside of RegionFS.")
           Path origin,
@@ -86,11 +93,14 @@ final class CacheCommand implements Runnable {
     boolean made = !Files.exists(directory);
     if (made) {
       var unused = MountedPath.ofDirectory(directory.toAbsolutePath().getParent());
-      Files.createDirectory(directory);
+      // The mode of the directory limits that of the cache, which the umask is not meant to do.
+      Files.setPosixFilePermissions(
+          Files.createDirectory(directory), PosixFilePermissions.fromString("rwxr-xr-x"));
     }
     MountedPath top = MountedPath.ofDirectory(directory);
     try {
-      CacheMessages.Add add = new CacheMessages.Add(top.inode(), real.toString(), uid);
+      CacheMessages.Add add =
+          new CacheMessages.Add(top.inode(), real.toString(), uid, share ? true : null);
       var unused = top.node().control().ask(ControlCommand.CACHE_ADD, add);
     } catch (CommandException e) {
       if (made) {

@@ -28,8 +28,17 @@ record CacheRefresh(CommandLine program, MountedPath top) {
     if (untold > 0) {
       err.println("and " + Counts.format(untold) + " more");
     }
+    if (done.restricted() != null && !changes) {
+      err.println(
+          "not all users whom the mode of "
+              + done.restricted()
+              + " admits can reach it, so the cache refuses them too; 'cache add --share' does not");
+    }
     err.flush();
-    String shown = top.path() + " shows " + done.origin() + ": " + amount(done);
+    String shown =
+        done.failed() > 0
+            ? top.path() + " shows only a part of " + done.origin()
+            : top.path() + " shows " + done.origin() + ": " + amount(done);
     String changed =
         "; %s added, %s replaced, %s removed"
             .formatted(

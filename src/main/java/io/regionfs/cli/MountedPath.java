@@ -4,8 +4,13 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.TreeWalk;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.meta.Metadata;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -46,6 +51,17 @@ record MountedPath(RunningMounts.Entry node, Path path) {
     return found;
   }
 
+  /** Null if the path has no such attribute, or this user may not read it. */
+  static @Nullable String attribute(Path path, String name) {
+    try {
+      byte[] value =
+          FilesAt.xattr(FilesAt.AT_FDCWD, NativeText.of(path.toString()), "user." + name);
+      return value == null ? null : new String(value, StandardCharsets.UTF_8);
+    } catch (SystemCallException e) {
+      return null;
+    }
+  }
+
   TreeWalk tree() {
     return new TreeWalk(node.control(), path, this::inode);
   }
@@ -61,7 +77,10 @@ record MountedPath(RunningMounts.Entry node, Path path) {
           channel.force(true);
         }
       }
-      return ((Number) Files.getAttribute(path, "unix:ino")).longValue();
+      String own = attribute(path, Metadata.INODE);
+      return own != null
+          ? Long.parseLong(own)
+          : ((Number) Files.getAttribute(path, "unix:ino")).longValue();
     } catch (IOException e) {
       throw new CommandException(path + ": " + Directories.reason(e), e);
     }

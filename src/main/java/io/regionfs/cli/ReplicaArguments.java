@@ -11,6 +11,7 @@ import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.model.UserInput;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.TerminalText;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -63,8 +64,9 @@ final class ReplicaArguments {
     if (!found.stream().allMatch(path -> path.node().equals(node))) {
       throw new CommandException("the paths are in several mounts: give those of one at a time");
     }
-    List<HostMessages.Host> hosts = hosts(node);
-    List<ReplicaRun.File> files = files(found);
+    HostMessages.Hosts cluster = node.control().ask(ControlCommand.HOSTS);
+    List<HostMessages.Host> hosts = hosts(node, cluster);
+    List<ReplicaRun.File> files = files(found, cluster.self() != null);
     long total = hosts.size() * files.stream().mapToLong(ReplicaRun.File::size).sum();
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
     List<ReplicaRun.Result> results;
@@ -81,16 +83,15 @@ final class ReplicaArguments {
     return Main.DONE;
   }
 
-  private List<HostMessages.Host> hosts(RunningMounts.Entry node) {
-    List<HostMessages.Host> all =
-        node.control().ask(ControlCommand.HOSTS).hosts().stream()
-            .filter(host -> !host.program())
-            .toList();
+  private List<HostMessages.Host> hosts(RunningMounts.Entry node, HostMessages.Hosts cluster) {
+    List<HostMessages.Host> all = cluster.hosts().stream().filter(host -> !host.program()).toList();
     List<String> known =
         Stream.concat(Stream.of(ALL), all.stream().map(HostMessages.Host::name)).toList();
     List<String> wanted =
         names.isEmpty()
-            ? List.of(node.control().ask(ControlCommand.STATUS).node().name())
+            ? List.of(
+                Objects.requireNonNullElseGet(
+                    cluster.self(), () -> node.control().ask(ControlCommand.STATUS).node().name()))
             : names.stream().map(name -> UserInput.hostName(name, known)).toList();
     for (String name : wanted) {
       if (!known.contains(name)) {
@@ -109,22 +110,30 @@ final class ReplicaArguments {
     return List.copyOf(chosen.values());
   }
 
-  private static List<ReplicaRun.File> files(List<MountedPath> paths) {
+  /**
+   * @param checked whether the node checks this user's rights, by the paths
+   */
+  private static List<ReplicaRun.File> files(List<MountedPath> paths, boolean checked) {
     Map<Long, ReplicaRun.File> files = new LinkedHashMap<>();
     Consumer<ReplicaRun.File> add = file -> files.putIfAbsent(file.inode(), file);
     for (MountedPath path : paths) {
+      String top = checked ? path.node().control().pathInMount(path.path()) : "";
+      int prefix = NativeText.of(path.path().toString()).length();
       if (Files.isDirectory(path.path())) {
         path.tree()
             .forEach(
                 found -> {
                   FileMessages.Entry entry = found.entry();
                   if (entry.isFile()) {
-                    add.accept(new ReplicaRun.File(found.shownPath(), entry.inode(), entry.size()));
+                    String inMount = checked ? top + found.path().substring(prefix) : "";
+                    add.accept(
+                        new ReplicaRun.File(
+                            found.shownPath(), inMount, entry.inode(), entry.size()));
                   }
                 });
       } else {
         long size = path.path().toFile().length();
-        add.accept(new ReplicaRun.File(path.path().toString(), path.inode(), size));
+        add.accept(new ReplicaRun.File(path.path().toString(), top, path.inode(), size));
       }
     }
     return List.copyOf(files.values());

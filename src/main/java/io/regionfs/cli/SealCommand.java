@@ -19,8 +19,10 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.UserDefinedFileAttributeView;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -61,6 +63,7 @@ final class SealCommand implements Callable<Integer> {
   private List<Path> paths = List.of();
 
   private final List<Failure> failures = new ArrayList<>();
+  private final Set<Path> caches = new LinkedHashSet<>();
   private long sealed;
   private long pending;
   private long directories;
@@ -81,7 +84,9 @@ final class SealCommand implements Callable<Integer> {
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
     try (ProgressLine line = new ProgressLine(err)) {
       for (Path top : tops) {
-        Files.walkFileTree(top, new Sealing(top, mounts, line));
+        if (!isInCache(top, mounts)) {
+          Files.walkFileTree(top, new Sealing(top, mounts, line));
+        }
       }
     }
     json.print(new Result(sealed, pending, directories, failures), this::print);
@@ -110,7 +115,26 @@ final class SealCommand implements Callable<Integer> {
     }
   }
 
+  private boolean isInCache(Path path, MountTable mounts) {
+    return !mounts.contains(path)
+        && (passesOver(path) || isInCache(Objects.requireNonNull(path.getParent()), mounts));
+  }
+
+  /**
+   * Whether the directory is the top of a cache, which is then noted. The files there are sealed
+   * already.
+   */
+  private boolean passesOver(Path directory) {
+    boolean is = MountedPath.attribute(directory, Metadata.CACHE) != null;
+    if (is) {
+      caches.add(directory);
+    }
+    return is;
+  }
+
   private void print(PrintWriter out) {
+    caches.forEach(
+        top -> out.println(TerminalText.escape(top + " is a cache: its files are sealed already")));
     out.println(Counts.files(sealed) + " sealed");
     if (pending > 0) {
       out.println(Counts.files(pending) + " still being written, and sealed at the last close");
@@ -135,7 +159,7 @@ final class SealCommand implements Callable<Integer> {
 
     @Override
     public FileVisitResult preVisitDirectory(Path directory, BasicFileAttributes attributes) {
-      if (isOtherMount(directory)) {
+      if (isOtherMount(directory) || passesOver(directory)) {
         return FileVisitResult.SKIP_SUBTREE;
       }
       seal(directory, true);

@@ -57,7 +57,8 @@ record CacheControl(
       throw new CommandException("this is a read-only host: add the cache on another one");
     }
     try {
-      service.add(new InodeId(request.directory()), request.origin(), reader);
+      boolean guarded = !Boolean.TRUE.equals(request.share());
+      service.add(new InodeId(request.directory()), request.origin(), reader, guarded);
     } catch (FsException e) {
       boolean old = e.errno() == Errno.EINVAL && e.detail().equals("unknown operation");
       throw new CommandException(
@@ -115,7 +116,8 @@ record CacheControl(
         state.getRemoved(),
         state.getLeftOut(),
         state.getFailed(),
-        List.copyOf(state.getRemarksList()));
+        List.copyOf(state.getRemarksList()),
+        state.getRestricted().isEmpty() ? null : state.getRestricted());
   }
 
   CacheMessages.Removed remove(CacheMessages.Remove request) {

@@ -140,7 +140,17 @@ record NodeAdministration(
             calls,
             options.mountPoint().toString());
     MetadataClient ofCommands = transports.metadata("tree", replicas, COMMAND_PATIENCE);
-    return new UserView(new TreeControl(ofCommands, calls), regions, quotas, activity);
+    RemoteRegions peers =
+        new RemoteRegions(ofCommands, transports.fabric(), calls, ReplicaControl.PATIENCE);
+    ReplicaControl cached =
+        new ReplicaControl(ofCommands, transports.lifetimes().add("hosts of commands", peers));
+    return new UserView(
+        parts.session().name(),
+        new TreeControl(ofCommands, calls),
+        cached,
+        regions,
+        quotas,
+        activity);
   }
 
   /** The owner's commands use the same parts as the users' view, without its filters. */
@@ -153,11 +163,7 @@ record NodeAdministration(
     DarpcTransport calls = parts.session().transports().calls();
     MoveControl moves = new MoveControl(ofCommands, calls, activity::readsAndWrites);
 
-    Transports transports = parts.session().transports();
-    RemoteRegions peers =
-        new RemoteRegions(ofCommands, transports.fabric(), calls, ReplicaControl.PATIENCE);
-    ReplicaControl cached =
-        new ReplicaControl(ofCommands, transports.lifetimes().add("hosts of commands", peers));
+    ReplicaControl cached = view.cached();
     return List.of(
         on(ControlCommand.STATUS, unused -> status.now()),
         on(ControlCommand.ACTIVITY, activity::now),

@@ -114,7 +114,8 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
   }
 
   HostMessages.Hosts hosts() {
-    return new HostMessages.Hosts(metadata.nodes().stream().map(HostMessages.Host::of).toList());
+    return new HostMessages.Hosts(
+        metadata.nodes().stream().map(HostMessages.Host::of).toList(), null);
   }
 
   /** Forgets a host that has ended. */

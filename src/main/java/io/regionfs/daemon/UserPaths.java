@@ -48,6 +48,12 @@ final class UserPaths {
         && found.permits(user, ProtectedInode.READ | ProtectedInode.EXECUTE);
   }
 
+  /** Whether the user can open this inode for reading by this path. */
+  boolean mayRead(String path, long inode) {
+    ProtectedInode found = resolve(path, false);
+    return found != null && is(found, inode) && found.permits(user, ProtectedInode.READ);
+  }
+
   /** Whether the user may be told this path. */
   boolean maySee(String path) {
     return resolve(path, true) != null;

@@ -6,6 +6,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ControlServer;
 import io.regionfs.admin.FileMessages;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.FsException;
@@ -17,18 +18,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers the commands of ordinary users on root's mount. None of them changes anything. A reply
+ * Answers the commands of ordinary users on root's mount. None of them changes a file. A reply
  * names or describes only files that the user could find through the mount.
  */
 record UserView(
-    TreeControl tree, RegionReporter regions, QuotaControl quotas, ActivityReport activity) {
+    String self,
+    TreeControl tree,
+    ReplicaControl cached,
+    RegionReporter regions,
+    QuotaControl quotas,
+    ActivityReport activity) {
   private static final Logger LOG = LoggerFactory.getLogger(UserView.class);
 
   /** For one connection, which has one request. */
   List<ControlServer.Handler<?, ?>> handlers(Credentials user) {
     UserPaths paths = new UserPaths(tree.metadata(), user);
     return List.of(
-        new ControlServer.Handler<>(ControlCommand.HOSTS, unused -> tree.hosts()),
+        new ControlServer.Handler<>(
+            ControlCommand.HOSTS, unused -> new HostMessages.Hosts(tree.hosts().hosts(), self)),
+        new ControlServer.Handler<>(
+            ControlCommand.PREFETCH, new UserPrefetches(cached, paths)::prefetch),
         new ControlServer.Handler<>(ControlCommand.REGION, request -> describe(request, paths)),
         new ControlServer.Handler<>(ControlCommand.TREE, request -> list(request, paths)),
         new ControlServer.Handler<>(ControlCommand.QUOTA_LIST, unused -> quotasOf(user, paths)),

@@ -3,6 +3,7 @@ package io.regionfs.data;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import java.time.Duration;
 import java.time.Instant;
 
 /** A file of a cache, as its origin has it. It shows no holes. */
@@ -24,7 +25,7 @@ public final class OriginRegion extends ReadOnlyRegion {
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
     int count = readable(offset, length, staging);
-    origins.read(file.inode(), offset, staging.address(), count);
+    origins.read(file.inode(), offset, staging.address(), count, Duration.ZERO);
     sink.accept(staging.address(), count);
   }
 

@@ -1,6 +1,8 @@
 package io.regionfs.data;
 
 import io.regionfs.model.InodeId;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the files of caches from their origins. Besides EINTR and ETIMEDOUT, a read fails with
@@ -11,8 +13,15 @@ public interface Origins {
   /** The top directory of the file's cache. */
   InodeId cacheOf(InodeId file);
 
-  /** Reads a range that is within the file. */
-  void read(InodeId file, long offset, long address, int length);
+  /** How long a read may wait; null: without limit. */
+  @Nullable Duration timeout();
+
+  /**
+   * Reads a range that is within the file.
+   *
+   * @param waited the part of the timeout that the caller has spent on other hosts
+   */
+  void read(InodeId file, long offset, long address, int length, Duration waited);
 
   /** As {@link Region#prepare}. */
   void prepare(InodeId file);

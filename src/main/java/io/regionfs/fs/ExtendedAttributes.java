@@ -85,6 +85,7 @@ final class ExtendedAttributes {
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED -> eviction.get(inode, plain(text));
       case Metadata.SEALED -> seals.get(inode);
       case Metadata.CACHE -> Messages.originOf(metadata.xattr(inode, CACHE));
+      case Metadata.INODE -> Long.toString(inode.value()).getBytes(StandardCharsets.UTF_8);
       case LIFETIME -> exports.lifetime(inode);
       case EXPORTER -> exports.exporter(inode);
       case REFRESH -> {

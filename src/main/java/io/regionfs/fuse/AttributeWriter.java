@@ -54,7 +54,7 @@ final class AttributeWriter {
   }
 
   private static void put(Reply out, int at, Attributes attributes) {
-    out.int64(at + Attr.INODE, attributes.inode().value());
+    out.int64(at + Attr.INODE, attributes.shownNumber());
     out.int64(at + Attr.SIZE, attributes.size());
     out.int64(at + Attr.BLOCKS, blocks(attributes));
     time(out, at + Attr.ATIME, at + Attr.ATIME_NANOS, attributes.atime());
@@ -81,7 +81,7 @@ final class AttributeWriter {
     out.int32(Statx.UID, attributes.uid());
     out.int32(Statx.GID, attributes.gid());
     out.int16(Statx.MODE, mode(attributes));
-    out.int64(Statx.INODE, attributes.inode().value());
+    out.int64(Statx.INODE, attributes.shownNumber());
     out.int64(Statx.SIZE, attributes.size());
     out.int64(Statx.BLOCKS, blocks(attributes));
     time(out, Statx.ATIME, Statx.ATIME + 8, attributes.atime());

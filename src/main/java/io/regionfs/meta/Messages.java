@@ -96,7 +96,8 @@ public final class Messages {
         message.getCapability(),
         message.getDevice(),
         layout(message),
-        message.getSealed() ? Seal.SEALED : message.getSealPending() ? Seal.PENDING : Seal.NONE);
+        message.getSealed() ? Seal.SEALED : message.getSealPending() ? Seal.PENDING : Seal.NONE,
+        message.getFirstVersion() != 0 ? message.getFirstVersion() : message.getInode());
   }
 
   /** The layout of a file. One of version 0 travels in the fields that all releases know. */

@@ -85,6 +85,9 @@ public interface Metadata extends AutoCloseable {
   /** The hidden attribute of a cache's top directory: a {@code CacheRecord}. */
   String CACHE = "regionfs.cache";
 
+  /** Is not stored. The number of an inode, which in a cache may differ from its st_ino. */
+  String INODE = "regionfs.inode";
+
   /** The hidden attribute of every inode of a cache: an {@code OriginRecord}. */
   String ORIGIN = "regionfs.origin";
 

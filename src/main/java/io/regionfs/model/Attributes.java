@@ -13,6 +13,7 @@ import java.time.Instant;
  * @param capability whether programs get capabilities(7) from this file
  * @param device of a device: its major and minor number as Linux packs them in 32 bits
  * @param layout where the bytes of a file are; {@link Layout#NONE} for other types
+ * @param shownNumber st_ino: the inode's number, or that of the first version of a cache's file
  */
 public record Attributes(
     InodeId inode,
@@ -31,7 +32,8 @@ public record Attributes(
     boolean capability,
     int device,
     Layout layout,
-    Seal seal) {
+    Seal seal,
+    long shownNumber) {
   /** For an inode that is no device, and has at most one host. */
   public Attributes(
       InodeId inode,
@@ -66,7 +68,8 @@ public record Attributes(
         capability,
         0,
         Layout.plain(home),
-        Seal.NONE);
+        Seal.NONE,
+        inode.value());
   }
 
   /** The node that has the size of a file; {@link NodeId#NONE} for other types. */
@@ -106,7 +109,8 @@ public record Attributes(
         capability,
         device,
         layout,
-        seal);
+        seal,
+        shownNumber);
   }
 
   /**
@@ -133,6 +137,7 @@ public record Attributes(
         capability,
         device,
         layout,
-        seal);
+        seal,
+        shownNumber);
   }
 }

@@ -60,7 +60,7 @@ record CacheReport(KnownPeers peers) {
     return new CacheUse(
         CacheUse.ORIGIN,
         cache.getPath().toStringUtf8(),
-        sum(hosts, CacheCounts::getCachedFiles),
+        cache.getRecord().getFiles(),
         sum(hosts, CacheCounts::getCachedBytes),
         Math.max(0, sum(hosts, CacheCounts::getOpens) - misses),
         misses,

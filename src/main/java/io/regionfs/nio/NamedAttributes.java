@@ -45,7 +45,7 @@ final class NamedAttributes {
           Map.of(
               "mode",
                   attributes -> attributes.inode().type().modeBits() | attributes.inode().mode(),
-              "ino", attributes -> attributes.inode().inode().value(),
+              "ino", attributes -> attributes.inode().shownNumber(),
               "dev", attributes -> 0L,
               "rdev", attributes -> (long) attributes.inode().device(),
               "nlink", attributes -> attributes.inode().links(),

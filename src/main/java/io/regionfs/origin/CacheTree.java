@@ -98,9 +98,13 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
   Attributes lookup(String path) {
     Attributes found = metadata.attributes(top);
     for (String name : OriginDirectory.names(path)) {
-      found = metadata.lookup(found.inode(), Name.of(bytes(name).toByteArray()));
+      found = lookup(found.inode(), name);
     }
     return found;
+  }
+
+  Attributes lookup(InodeId directory, String name) {
+    return metadata.lookup(directory, Name.of(bytes(name).toByteArray()));
   }
 
   static CacheEntry removal(String name, InodeId inode) {

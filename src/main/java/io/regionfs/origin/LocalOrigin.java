@@ -6,6 +6,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
@@ -41,11 +42,13 @@ final class LocalOrigin implements AutoCloseable {
 
   private final CacheTree tree;
   private final OriginIdentity identity;
+  private final Samples samples;
   private final ThreadPoolExecutor calls = DaemonThreads.pool(THREADS, "origin-read");
   private final ThreadPoolExecutor imports = DaemonThreads.pool(THREADS, "origin-import");
   private final Set<InodeId> takenOver = ConcurrentHashMap.newKeySet();
   private final LongAdder loadedBytes = new LongAdder();
   private volatile long checkedUntil = System.nanoTime();
+  private volatile Filesystems filesystems = new Filesystems();
 
   @GuardedBy("this")
   private @Nullable TreeImport lastImport;
@@ -53,7 +56,8 @@ final class LocalOrigin implements AutoCloseable {
   /**
    * @param tree with the client for changes
    */
-  LocalOrigin(CacheTree tree, OriginIdentity identity) {
+  LocalOrigin(CacheTree tree, OriginIdentity identity, Samples samples) {
+    this.samples = samples;
     this.tree = tree;
     this.identity = identity;
   }
@@ -73,6 +77,7 @@ final class LocalOrigin implements AutoCloseable {
   void check(CacheRecord cache) {
     try {
       identity.check(cache);
+      filesystems = new Filesystems();
       checkedUntil = System.nanoTime() + CHECKED_NANOS;
     } catch (IOException e) {
       checkedUntil = System.nanoTime();
@@ -85,10 +90,11 @@ final class LocalOrigin implements AutoCloseable {
     if (System.nanoTime() - checkedUntil >= 0) {
       check(cache);
     }
-    OriginDirectory origin = new OriginDirectory(cache);
+    OriginDirectory origin = new OriginDirectory(cache, filesystems);
+    Samples.OfFile earlier = samples.of(file.inode(), new NodeId(cache.getHost()));
     boolean read = false;
     try {
-      read = origin.read(path, Version.of(file), range.getOffset(), range.getLength(), sink);
+      read = origin.read(path, Version.of(file), earlier, range, sink);
     } catch (IOException e) {
       if (!OriginDirectory.isGone(e) && !OriginDirectory.is(e, Errno.ESTALE)) {
         check(cache);

@@ -53,6 +53,9 @@ public final class OriginClient implements Origins, AutoCloseable {
   /** Each round waits twice as long for a host as the one before. */
   private static final Duration FIRST_ATTEMPT = Duration.ofSeconds(10);
 
+  /** The origin gets this share of the timeout also after a silent peer has used all of it. */
+  private static final int LEAST_SHARE = 10;
+
   private static final Duration LONGEST_ATTEMPT = Duration.ofMinutes(5);
   private static final Duration COMMAND = Duration.ofSeconds(15);
   private static final Duration QUESTION = Duration.ofSeconds(4);
@@ -110,6 +113,19 @@ public final class OriginClient implements Origins, AutoCloseable {
   /** This process is a node, whose service is called without the network. */
   public void connect(NodeId self, OriginService service) {
     own = new Own(self, service);
+    service.samples().askBy(this::isFirstSampleAt);
+  }
+
+  private boolean isFirstSampleAt(NodeId host, InodeId file, long sample) {
+    OriginCall.Builder call = OriginCall.newBuilder().setInode(file.value()).setSample(sample);
+    return metadata.recentNodes().stream()
+        .filter(node -> node.id().equals(host) && node.isLender() && serviceOf(host) == null)
+        .noneMatch(node -> ask(node, NO_CACHE, call, QUESTION).getErrno() == Errno.ESTALE.code());
+  }
+
+  @Override
+  public @Nullable Duration timeout() {
+    return timeout;
   }
 
   @Override
@@ -118,12 +134,14 @@ public final class OriginClient implements Origins, AutoCloseable {
   }
 
   @Override
-  public void read(InodeId file, long offset, long address, int length) {
+  public void read(InodeId file, long offset, long address, int length, Duration waited) {
+    Duration limit =
+        timeout == null ? null : longer(timeout.minus(waited), timeout.dividedBy(LEAST_SHARE));
     for (int done = 0; done < length; ) {
       OriginRead.Builder rest =
           OriginRead.newBuilder().setOffset(offset + done).setLength(length - done);
       try (Destination destination = new Destination(address + done)) {
-        done += readSome(file, rest.setCached(program).build(), destination);
+        done += readSome(file, rest.setCached(program).build(), destination, limit);
       }
     }
   }
@@ -134,21 +152,22 @@ public final class OriginClient implements Origins, AutoCloseable {
         OriginRead.newBuilder().setLength(1).setOpens(true).setCached(program).build();
     long scratch = Memory.allocate(1);
     try (Destination destination = new Destination(scratch)) {
-      int unused = readSome(file, first, destination);
+      int unused = readSome(file, first, destination, timeout);
     } finally {
       Memory.free(scratch);
     }
   }
 
   /** Returns how many bytes the destination has got, at least one. */
-  private int readSome(InodeId file, OriginRead range, Destination destination) {
+  private int readSome(
+      InodeId file, OriginRead range, Destination destination, @Nullable Duration limit) {
     var unused =
         whileCached(
             file,
             () -> {
               InodeId top = cacheOf(file);
               Call call = (host, deadline) -> readAt(host, top, file, range, destination, deadline);
-              return askAny(top, file, call, timeout);
+              return askAny(top, file, call, limit);
             });
     return destination.bytes();
   }
@@ -255,6 +274,10 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   private static Duration doubled(Duration attempt) {
     return shorter(attempt.multipliedBy(2), LONGEST_ATTEMPT);
+  }
+
+  private static Duration longer(Duration one, Duration other) {
+    return one.compareTo(other) > 0 ? one : other;
   }
 
   private static Duration shorter(Duration one, Duration other) {

@@ -4,17 +4,17 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
 import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.Memory;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
+import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheRecord;
+import io.regionfs.proto.OriginRead;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -35,30 +35,47 @@ final class OriginDirectory {
   /** Does not wait if the name has become a FIFO. */
   private static final int TO_READ = FilesAt.O_NOFOLLOW | LibC.O_NONBLOCK | O_NOCTTY;
 
-  /** What O_DIRECT needs of addresses and lengths. */
-  private static final int BLOCK_BYTES = 4096;
-
-  private static final int NOT_OWNER_BITS = 077;
-  private static final int ACL_USER = 2;
-  private static final int ACL_GROUP_OBJ = 4;
-  private static final int ACL_GROUP = 8;
-  private static final String ACL = "system.posix_acl_access";
-
   private final String top;
   private final Credentials reader;
+  private final boolean guarded;
+  private final Filesystems filesystems;
+  private final OriginModes modes;
 
   OriginDirectory(CacheRecord cache) {
+    this(cache, new Filesystems());
+  }
+
+  OriginDirectory(CacheRecord cache, Filesystems filesystems) {
     this.top = NativeText.of(cache.getOrigin());
     this.reader = Messages.credentials(cache.getReader());
+    this.guarded = cache.getGuarded();
+    this.filesystems = filesystems;
+    this.modes = new OriginModes(filesystems);
   }
 
   /**
    * What a name is.
    *
-   * @param mode permits nobody more than the origin does, although the cache has no ACLs
+   * @param rights in the cache; they permit nobody more than the origin does
    * @param target of a symbolic link; else empty
+   * @param restricted whether a server or a directory above the origin has narrowed the rights
    */
-  record Found(FileStat stat, int mode, String target) {}
+  record Found(FileStat stat, Rights rights, String target, boolean restricted) {
+    Found with(Rights other) {
+      return new Found(stat, other, target, restricted);
+    }
+
+    CacheEntry.Builder entry(String name, FileType type) {
+      return CacheEntry.newBuilder()
+          .setName(CacheTree.bytes(name))
+          .setType(Messages.type(type))
+          .setMode(rights.mode())
+          .setUid(rights.uid())
+          .setGid(rights.gid())
+          .setMtime(Messages.time(stat.modified()))
+          .setCtime(Messages.time(stat.changed()));
+    }
+  }
 
   @FunctionalInterface
   private interface DescriptorUse<T> {
@@ -103,8 +120,24 @@ final class OriginDirectory {
   }
 
   /** The origin itself. Fails unless the user may list it. */
-  Found top() throws IOException {
-    return in("", directory -> use(open(directory, "."), readable -> find(readable, ".", true)));
+  FileStat statTop() throws IOException {
+    return in("", directory -> use(open(directory, "."), listed -> FilesAt.stat(listed, "", true)));
+  }
+
+  /** One directory as it is now. The rights to the origin itself include those on the way to it. */
+  Found directory(String path) throws IOException {
+    Found found = in(path, directory -> find(directory, ".", true));
+    if (!path.isEmpty() || !guarded) {
+      return found;
+    }
+    Rights rights = found.rights;
+    List<String> way = names(top);
+    for (int depth = way.size() - 1; depth >= 0; depth--) {
+      Found above = in(way.subList(0, depth), directory -> find(directory, ".", true));
+      rights = rights.within(above.rights.below(), reader.uid());
+    }
+    boolean restricted = found.restricted || !rights.admitsSameAs(found.rights);
+    return new Found(found.stat, rights, "", restricted);
   }
 
   List<String> list(String path) throws IOException {
@@ -137,96 +170,37 @@ final class OriginDirectory {
         });
   }
 
-  private static Found find(int directory, String name, boolean fresh) throws IOException {
+  /** As with cp(1), only root can give files to other users. */
+  private Found find(int directory, String name, boolean fresh) throws IOException {
     FileStat stat = FilesAt.stat(directory, name, fresh);
+    int owner = reader.uid() == 0 ? stat.uid() : reader.uid();
     if (stat.type() == FileStat.SYMLINK) {
-      return new Found(stat, 0777, FilesAt.readLink(directory, name));
+      Rights all = new Rights(owner, stat.gid(), 0777);
+      return new Found(stat, all, FilesAt.readLink(directory, name), false);
     }
-    int mode = stat.mode() & 0555;
-    byte[] acl = (mode & NOT_OWNER_BITS) == 0 ? null : FilesAt.xattr(directory, name, ACL);
-    return new Found(stat, acl == null ? mode : within(mode, acl), "");
-  }
-
-  /**
-   * Takes from group and others what the ACL denies to any of them. The group bits of the mode are
-   * the ACL's mask. Source: linux/posix_acl_xattr.h.
-   */
-  private static int within(int mode, byte[] acl) {
-    ByteBuffer entries = ByteBuffer.wrap(acl).order(ByteOrder.LITTLE_ENDIAN);
-    int mask = mode >> 3 & 7;
-    int group = mask;
-    int others = mode & 7;
-    for (int at = Integer.BYTES; at + Long.BYTES <= acl.length; at += Long.BYTES) {
-      int tag = entries.getShort(at);
-      int permitted = entries.getShort(at + Short.BYTES) & mask;
-      group &= tag == ACL_USER || tag == ACL_GROUP_OBJ ? permitted : group;
-      others &= tag == ACL_USER || tag == ACL_GROUP ? permitted : others;
-    }
-    return (mode & ~NOT_OWNER_BITS) | group << 3 | others;
+    int shown = modes.withinAcl(directory, name, stat);
+    int mode = guarded ? modes.withinServer(directory, name, stat, shown) : shown;
+    return new Found(stat, new Rights(owner, stat.gid(), mode), "", mode != shown);
   }
 
   /**
    * Passes a range of a file to the sink. Returns false instead if the file is not of this version,
    * before or after it was read.
    */
-  boolean read(String path, Version version, long offset, int length, ReadSink sink)
+  boolean read(
+      String path, Version version, Samples.OfFile samples, OriginRead range, ReadSink sink)
       throws IOException {
-    return in(
-        parentOf(path),
-        directory ->
-            use(open(directory, nameOf(path)), file -> read(file, version, offset, length, sink)));
-  }
-
-  private static boolean read(int file, Version version, long offset, int length, ReadSink sink)
-      throws IOException {
-    // Cached attributes of a network filesystem may be older than the version.
-    if (!version.isOf(FilesAt.stat(file, "")) && !version.isOf(FilesAt.stat(file, "", true))) {
-      return false;
-    }
-    long memory = Memory.allocate(length + 2L * BLOCK_BYTES);
-    long buffer = wholeBlocks(memory);
-    try {
-      boolean isPiece =
-          offset % OriginService.MOST_BYTES == 0
-              && length == Math.min(OriginService.MOST_BYTES, version.size() - offset);
-      long done = isPiece ? readDirectly(file, buffer, offset, length) : 0;
-      for (long got = 1; got > 0 && done < length; done += got) {
-        got = LibC.INSTANCE.pread(file, buffer + done, length - done, offset + done);
-        if (got < 0) {
-          throw FilesAt.failure();
-        }
+    try (RangeRead read = new RangeRead(version, range.getOffset(), range.getLength())) {
+      boolean sampled = samples.isKnown();
+      DescriptorUse<Boolean> reading = file -> read.from(file, filesystems, sampled);
+      boolean same =
+          in(parentOf(path), directory -> use(open(directory, nameOf(path)), reading))
+              && read.sample().stream().allMatch(samples::matches);
+      if (same) {
+        sink.accept(read.bytes(), range.getLength());
       }
-      if (!version.isOf(FilesAt.stat(file, "", true))) {
-        return false;
-      }
-      if (done < length) {
-        throw new IOException("it has fewer bytes than its size says");
-      }
-      sink.accept(buffer, length);
-      return true;
-    } finally {
-      Memory.free(memory);
+      return same;
     }
-  }
-
-  /**
-   * A piece goes into a cached replica, so the origin's page cache need not get it too. Returns how
-   * many bytes were read: 0 if the filesystem refuses that.
-   */
-  private static long readDirectly(int file, long buffer, long offset, int length) {
-    int flags = LibC.INSTANCE.fcntl(file, LibC.F_GETFL, 0);
-    if (flags < 0 || LibC.INSTANCE.fcntl(file, LibC.F_SETFL, flags | LibC.O_DIRECT) < 0) {
-      return 0;
-    }
-    long got = LibC.INSTANCE.pread(file, buffer, wholeBlocks(length), offset);
-    if (got < length) {
-      LibC.INSTANCE.fcntl(file, LibC.F_SETFL, flags);
-    }
-    return Math.max(0, got);
-  }
-
-  private static long wholeBlocks(long bytes) {
-    return (bytes + BLOCK_BYTES - 1) & -BLOCK_BYTES;
   }
 
   /** Only the owner and root may leave the access time as it is. */
@@ -243,7 +217,10 @@ final class OriginDirectory {
 
   /** Uses a directory, which it reaches one name at a time. */
   private <T> T in(String path, DescriptorUse<T> use) throws IOException {
-    List<String> names = names(top + "/" + path);
+    return in(names(top + "/" + path), use);
+  }
+
+  private <T> T in(List<String> names, DescriptorUse<T> use) throws IOException {
     int root = FilesAt.openDirectory("/");
     return use(root, opened -> ActingUser.as(reader, () -> use(descend(opened, names), use)));
   }

@@ -52,7 +52,7 @@ final class OriginIdentity {
       throw new IOException("it is read with the rights of another user than the mount's");
     }
     checkOutside(cache); // first, because a request to this node's own mount may be waiting
-    FileStat top = new OriginDirectory(cache).top().stat();
+    FileStat top = new OriginDirectory(cache).statTop();
     MountTable.Mount mount = checkOutside(cache); // an automounter may have mounted it just now
     OriginMount.Builder described =
         OriginMount.newBuilder()

@@ -12,6 +12,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.CacheCounts;
+import io.regionfs.proto.CacheLimit;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginCall;
 import io.regionfs.proto.OriginMount;
@@ -61,6 +62,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   private final OriginIdentity identity;
   private final Function<InodeId, CacheCounts> counts;
   private final BiFunction<Attributes, OriginRead, ByteString> replicas;
+  private final Samples samples = new Samples();
   private final Map<InodeId, LocalOrigin> origins = new ConcurrentHashMap<>();
 
   /** These threads wait for the metadata service, but never for an origin. */
@@ -97,8 +99,9 @@ public final class OriginService implements RpcHandler, AutoCloseable {
    * Makes a cache of an empty directory. An import has to follow.
    *
    * @param origin absolute, without symbolic links
+   * @param guarded as in {@link CacheRecord}
    */
-  public void add(InodeId directory, String origin, Credentials reader) {
+  public void add(InodeId directory, String origin, Credentials reader, boolean guarded) {
     Path path = Path.of(origin);
     if (!path.isAbsolute() || !path.normalize().equals(path)) {
       throw new FsException(Errno.EINVAL, "the origin needs an absolute path without '..'");
@@ -106,6 +109,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     CacheRecord.Builder cache = CacheRecord.newBuilder().setOrigin(origin).setHost(self.value());
     cache.getReaderBuilder().setUid(reader.uid()).setGid(reader.gid()).setComplete(true);
     cache.getReaderBuilder().addAllGroups(reader.groups());
+    cache.setGuarded(guarded).setLimit(limitOf(directory));
     FutureTask<OriginMount> mount = new FutureTask<>(() -> identity.of(cache.build()));
     DaemonThreads.start(mount, "origin-add");
     try {
@@ -121,10 +125,30 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     }
   }
 
+  private CacheLimit limitOf(InodeId directory) {
+    Rights rights = Rights.of(changes.attributes(directory));
+    int mode = rights.mode();
+    try {
+      mode =
+          Acls.withinPosix(
+              mode, changes.xattr(directory, CacheTree.bytes(Acls.POSIX).toByteArray()));
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENODATA) {
+        throw e;
+      }
+    }
+    return CacheLimit.newBuilder().setUid(rights.uid()).setGid(rights.gid()).setMode(mode).build();
+  }
+
+  Samples samples() {
+    return samples;
+  }
+
   @Override
   @SuppressWarnings("FutureReturnValueIgnored") // a failure becomes the reply
   public void handle(Request request, RpcResponder responder) {
-    if (request.getReadOnly() && request.getOrigin().hasRefresh()) {
+    if (request.getReadOnly()
+        && (request.getOrigin().hasRefresh() || request.getOrigin().hasSample())) {
       responder.reply(Refusal.of(Errno.EROFS, "this host is a read-only host of the cluster"));
       return;
     }
@@ -152,6 +176,11 @@ public final class OriginService implements RpcHandler, AutoCloseable {
       case READ -> readToReply(inode, call.getRead());
       case REFRESH -> refresh(inode, call.getRefresh());
       case COUNTS -> count(inode);
+      case SAMPLE ->
+          CompletableFuture.completedFuture(
+              samples.offer(inode, call.getSample())
+                  ? Reply.getDefaultInstance()
+                  : Refusal.of(Errno.ESTALE, "another version was read first"));
       case CALL_NOT_SET -> throw new FsException(Errno.EINVAL, "unknown call about an origin");
     };
   }
@@ -241,7 +270,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   /** The threads of a cache end when they are idle, so a removed cache leaves next to nothing. */
   private LocalOrigin originOf(InodeId top) {
     return origins.computeIfAbsent(
-        top, key -> new LocalOrigin(new CacheTree(changes, top), identity));
+        top, key -> new LocalOrigin(new CacheTree(changes, top), identity, samples));
   }
 
   @Override

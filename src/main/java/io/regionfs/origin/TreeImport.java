@@ -1,6 +1,5 @@
 package io.regionfs.origin;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -40,7 +39,6 @@ import org.slf4j.LoggerFactory;
  */
 final class TreeImport {
   private static final Logger LOG = LoggerFactory.getLogger(TreeImport.class);
-  private static final int MOST_REMARKS = 10;
 
   /** PATH_MAX, without the NUL. */
   private static final int MOST_PATH_BYTES = 4095;
@@ -51,6 +49,10 @@ final class TreeImport {
   /** The same for a filesystem that keeps whole seconds. */
   private static final Duration COARSE_TICK = Duration.ofSeconds(1);
 
+  /** By so much the origin's clock may be behind. */
+  private static final Duration CLOCK_SKEW = Duration.ofMinutes(5);
+
+  private final Instant began = Instant.now();
   private final CacheTree tree;
   private final CacheRecord cache;
   private final OriginDirectory origin;
@@ -65,8 +67,8 @@ final class TreeImport {
           .map(mount -> NativeText.of(mount.mountPoint().toString()))
           .collect(Collectors.toSet());
 
-  @GuardedBy("this")
-  private final CacheImport.Builder state = CacheImport.newBuilder();
+  private final ImportProgress progress = new ImportProgress();
+  private final DirectoryRights directories;
 
   /** The service has refused a change, so further ones are not tried. */
   private volatile boolean stopped;
@@ -75,6 +77,7 @@ final class TreeImport {
     this.tree = tree;
     this.cache = cache;
     this.origin = new OriginDirectory(cache);
+    this.directories = new DirectoryRights(tree, cache, origin);
     this.threads = threads;
   }
 
@@ -83,8 +86,8 @@ final class TreeImport {
     void run() throws IOException, InterruptedException;
   }
 
-  synchronized CacheImport state() {
-    return state.build();
+  CacheImport state() {
+    return progress.state();
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // finish() notes its own failure
@@ -93,10 +96,10 @@ final class TreeImport {
     later(
         "",
         () -> {
-          Found top = origin.top();
-          if (differs(tree.lookup(""), top)) {
-            var unused =
-                tree.change(tree.top(), List.of(entry("", top, FileType.DIRECTORY).build()));
+          Attributes present = tree.lookup("");
+          Found top = directories.narrowed("", noted("", directories.examine("")), present);
+          if (differs(present, top)) {
+            directories.follow(tree.top(), top);
           }
           importDirectory(tree.top(), "");
         });
@@ -142,7 +145,11 @@ final class TreeImport {
       List<String> examined =
           batch.stream().filter(listed::contains).filter(name -> admits(path, name)).toList();
       later(
-          path, () -> importNames(directory, path, batch, find(path, examined, present), present));
+          path,
+          () -> {
+            Map<String, Found> found = find(path, examined, present);
+            importNames(new Batch(directory, path, batch, found, present, false));
+          });
     }
   }
 
@@ -163,11 +170,11 @@ final class TreeImport {
   private Map<String, Found> find(String path, List<String> names, Map<String, Attributes> present)
       throws IOException, InterruptedException {
     try {
-      Instant began = Instant.now();
+      Instant examined = Instant.now();
       Map<String, Found> found = origin.find(path, names, present::containsKey);
       Duration pause =
           found.values().stream()
-              .map(one -> pauseAfter(one.stat(), began))
+              .map(one -> pauseAfter(one.stat(), examined))
               .reduce(Duration.ZERO, (one, other) -> one.compareTo(other) > 0 ? one : other);
       if (pause.isZero()) {
         return found;
@@ -190,48 +197,113 @@ final class TreeImport {
     return stat.isFile() && recent ? tick : Duration.ZERO;
   }
 
-  private void importNames(
+  /**
+   * Some names of one directory.
+   *
+   * @param found at the origin
+   * @param present in the cache
+   * @param outdated whether a read has shown that the cache has an old version
+   */
+  private record Batch(
       InodeId directory,
       String path,
       List<String> names,
       Map<String, Found> found,
-      Map<String, Attributes> present) {
+      Map<String, Attributes> present,
+      boolean outdated) {}
+
+  private void importNames(Batch batch) throws IOException {
     List<CacheEntry> changes = new ArrayList<>();
     Map<String, InodeId> below = new HashMap<>();
-    for (String name : names) {
-      Attributes old = present.get(name);
-      Found now = found.get(name);
-      CacheEntry.Builder wanted = now == null ? null : wanted(path, name, now);
-      boolean wasDirectory = old != null && old.type() == FileType.DIRECTORY;
-      if (old != null && wasDirectory && now != null && now.stat().isDirectory()) {
-        below.put(name, old.inode());
-      } else if (old != null && wasDirectory) {
-        var unused = tree.empty(old.inode(), this::removed);
-      }
-      if (wanted != null && now != null && (old == null || differs(old, now))) {
-        changes.add(wanted.setReplaces(old == null ? 0 : old.inode().value()).build());
-      } else if (wanted == null && old != null) {
-        changes.add(CacheTree.removal(name, old.inode()));
+    for (String name : batch.names) {
+      CacheEntry change = changeOf(batch, name, below);
+      if (change != null) {
+        changes.add(change);
       }
     }
-    below.putAll(tree.change(directory, changes));
-    committed(changes);
+    if (changes.stream().anyMatch(change -> mayBeNewerThanItsDirectories(batch, change))) {
+      directories.narrowDownTo(batch.path);
+    }
+    try {
+      below.putAll(tree.change(batch.directory, changes));
+    } catch (FsException e) {
+      if (e.errno() == Errno.EDQUOT) { // the changes before the refused one were made
+        Map<String, Attributes> now = tree.list(batch.directory);
+        changes.stream().filter(change -> isMade(change, now)).forEach(this::committed);
+      }
+      throw e;
+    }
+    changes.forEach(this::committed);
     below.forEach(
         (name, inode) -> {
-          String child = OriginDirectory.join(path, name);
+          String child = OriginDirectory.join(batch.path, name);
           later(child, () -> importDirectory(inode, child));
         });
+  }
+
+  /**
+   * Null if the name stays as it is.
+   *
+   * @param below gets the name if it stays a directory
+   */
+  private @Nullable CacheEntry changeOf(Batch batch, String name, Map<String, InodeId> below) {
+    String path = OriginDirectory.join(batch.path, name);
+    Attributes old = batch.present.get(name);
+    Found now = batch.found.get(name);
+    if (old != null && old.type() == FileType.DIRECTORY) {
+      if (now != null && now.stat().isDirectory()) {
+        below.put(name, old.inode());
+        now = directories.narrowed(path, now, old);
+      } else {
+        var unused = tree.empty(old.inode(), progress::removed);
+      }
+    }
+    CacheEntry.Builder wanted = now == null ? null : wanted(batch.path, name, noted(path, now));
+    if (now == null || wanted == null) {
+      return old == null ? null : CacheTree.removal(name, old.inode());
+    }
+    if (old == null || batch.outdated || differs(old, now)) {
+      return wanted.setReplaces(old == null ? 0 : old.inode().value()).build();
+    }
+    if (now.stat().isFile()) {
+      progress.shows(now.stat().size());
+    }
+    return null;
+  }
+
+  /** Whether a directory above it may have been closed since this import has examined it. */
+  private boolean mayBeNewerThanItsDirectories(Batch batch, CacheEntry change) {
+    return change.getTypeValue() != 0
+        && (batch.outdated || Messages.instant(change.getCtime()).isAfter(began.minus(CLOCK_SKEW)));
+  }
+
+  private static boolean isMade(CacheEntry change, Map<String, Attributes> names) {
+    Attributes now = names.get(CacheTree.text(change.getName()));
+    return (now == null ? 0 : now.inode().value()) != change.getReplaces();
+  }
+
+  private void committed(CacheEntry change) {
+    progress.committed(change);
+    if (change.getTypeValue() != 0 && Messages.type(change.getType()) == FileType.FILE) {
+      progress.shows(change.getSize());
+    }
+  }
+
+  private Found noted(String path, Found found) {
+    if (found.restricted()) {
+      progress.restricted(origin.shown(path));
+    }
+    return found;
   }
 
   /** Null if the cache does not show it. */
   private CacheEntry.@Nullable Builder wanted(String directory, String name, Found found) {
     FileStat stat = found.stat();
     if (stat.isFile()) {
-      counted(stat.size());
-      return entry(name, found, FileType.FILE).setSize(stat.size());
+      return found.entry(name, FileType.FILE).setSize(stat.size());
     }
     if (stat.isDirectory()) {
-      return entry(name, found, FileType.DIRECTORY);
+      return found.entry(name, FileType.DIRECTORY);
     }
     String path = OriginDirectory.join(directory, name);
     if (stat.type() != FileStat.SYMLINK) {
@@ -243,21 +315,7 @@ final class TreeImport {
       leftOut(path, "the link may lead out of the origin");
       return null;
     }
-    return entry(name, found, FileType.SYMLINK).setTarget(CacheTree.bytes(target));
-  }
-
-  /** As with cp(1), only root can give files to other users. */
-  private CacheEntry.Builder entry(String name, Found found, FileType type) {
-    FileStat stat = found.stat();
-    int reader = cache.getReader().getUid();
-    return CacheEntry.newBuilder()
-        .setName(CacheTree.bytes(name))
-        .setType(Messages.type(type))
-        .setMode(found.mode())
-        .setUid(reader == 0 ? stat.uid() : reader)
-        .setGid(stat.gid())
-        .setMtime(Messages.time(stat.modified()))
-        .setCtime(Messages.time(stat.changed()));
+    return found.entry(name, FileType.SYMLINK).setTarget(CacheTree.bytes(target));
   }
 
   private static boolean differs(Attributes cached, Found found) {
@@ -269,10 +327,13 @@ final class TreeImport {
           case DIRECTORY -> stat.isDirectory() && version.hasTimesOf(Version.of(stat));
           default -> stat.type() == FileStat.SYMLINK && version.hasTimesOf(Version.of(stat));
         };
-    return !same || cached.mode() != found.mode() || cached.gid() != stat.gid();
+    return !same || !Rights.of(cached).admitsSameAs(found.rights());
   }
 
-  /** Replaces one file by the version that the origin has now, or else removes its name. */
+  /**
+   * Replaces one file by the version that the origin has now, or else removes its name. The new
+   * version may have the old attributes: see {@link Samples}.
+   */
   void takeOver(InodeId file, String path) throws IOException, InterruptedException {
     String parent = OriginDirectory.parentOf(path);
     String name = OriginDirectory.nameOf(path);
@@ -289,61 +350,42 @@ final class TreeImport {
       }
     }
     found.values().removeIf(one -> one.stat().isDirectory()); // only a whole import fills it
-    importNames(tree.lookup(parent).inode(), parent, List.of(name), found, Map.of(name, old));
+    InodeId directory = tree.lookup(parent).inode();
+    importNames(new Batch(directory, parent, List.of(name), found, Map.of(name, old), true));
   }
 
   private void finish() {
-    CacheImport all = state();
     try {
-      if (all.getFailed() == 0) {
-        tree.update(
-            cache.toBuilder()
-                .setRefreshed(Messages.time(Instant.now()))
-                .setFiles(all.getFiles())
-                .setBytes(all.getBytes())
-                .build());
+      try {
+        if (state().getFailed() == 0) {
+          directories.widen();
+        }
+      } catch (IOException e) {
+        failed("", String.valueOf(e.getMessage()));
       }
+      record(state());
     } catch (RuntimeException e) {
       stop("", e);
     }
-    synchronized (this) {
-      state.setFinished(true);
+    progress.finished();
+  }
+
+  /** An incomplete refresh has not counted the files that it has left as they were. */
+  private void record(CacheImport all) {
+    CacheRecord.Builder next = cache.toBuilder().setFiles(all.getFiles()).setBytes(all.getBytes());
+    if (all.getFailed() == 0) {
+      tree.update(next.setRefreshed(Messages.time(Instant.now())).build());
+    } else if (!cache.hasRefreshed()) {
+      tree.update(next.build());
     }
   }
 
-  private synchronized void counted(long bytes) {
-    state.setFiles(state.getFiles() + 1).setBytes(state.getBytes() + bytes);
+  private void leftOut(String path, String why) {
+    progress.leftOut(origin.shown(path), why);
   }
 
-  private synchronized boolean removed(int names) {
-    state.setRemoved(state.getRemoved() + names);
-    return true;
-  }
-
-  private synchronized void committed(List<CacheEntry> changes) {
-    for (CacheEntry change : changes) {
-      if (change.getTypeValue() == 0) {
-        state.setRemoved(state.getRemoved() + 1);
-      } else if (change.getReplaces() == 0) {
-        state.setAdded(state.getAdded() + 1);
-      } else if (Messages.type(change.getType()) != FileType.DIRECTORY) {
-        state.setReplaced(state.getReplaced() + 1);
-      }
-    }
-  }
-
-  private synchronized void leftOut(String path, String why) {
-    state.setLeftOut(state.getLeftOut() + 1);
-    if (state.getLeftOut() <= MOST_REMARKS) {
-      state.addRemarks(origin.shown(path) + " is left out: " + why);
-    }
-  }
-
-  private synchronized void failed(String path, String why) {
-    state.setFailed(state.getFailed() + 1);
-    if (state.getFailed() <= MOST_REMARKS) {
-      state.addRemarks(origin.shown(path) + ": " + why);
-    }
+  private void failed(String path, String why) {
+    progress.failed(origin.shown(path), why);
   }
 
   private synchronized void stop(String path, Exception cause) {

@@ -18,6 +18,8 @@ public final class ActingUser {
   private static final int UNCHANGED = -1;
   private static final Credentials OWN = readOwn();
 
+  private static final ThreadLocal<Credentials> CURRENT = ThreadLocal.withInitial(() -> OWN);
+
   private ActingUser() {}
 
   /** Must not start threads, which would keep the rights. */
@@ -43,24 +45,31 @@ public final class ActingUser {
     return OWN.uid() == 0 || OWN.uid() == user.uid();
   }
 
-  /** Does the work in this thread. EPERM if the process cannot be that user. */
+  /**
+   * Does the work in this thread. Calls may be nested. EPERM if the process cannot be that user.
+   */
   public static <T> T as(Credentials user, Work<T> work) throws IOException {
-    if (user.uid() == OWN.uid()) {
+    Credentials before = CURRENT.get();
+    if (user.uid() == OWN.uid() && before.equals(OWN)) {
       return work.run();
     }
     if (user.uid() == UNCHANGED || user.gid() == UNCHANGED) {
       throw new IOException("no user or group has the number " + UNCHANGED);
     }
-    setGroups(user.groups());
     try {
-      setEffective(SETRESGID, user.gid());
-      setEffective(SETRESUID, user.uid());
+      become(user);
       return work.run();
     } finally {
-      setEffective(SETRESUID, OWN.uid());
-      setEffective(SETRESGID, OWN.gid());
-      setGroups(OWN.groups());
+      become(before);
     }
+  }
+
+  private static void become(Credentials user) throws SystemCallException {
+    CURRENT.set(user);
+    setEffective(SETRESUID, OWN.uid());
+    setGroups(user.groups());
+    setEffective(SETRESGID, user.gid());
+    setEffective(SETRESUID, user.uid());
   }
 
   private static void setEffective(int call, int id) throws SystemCallException {

@@ -34,6 +34,8 @@ public final class FilesAt {
   public static final int AT_FDCWD = -100;
   private static final int AT_SYMLINK_NOFOLLOW = 0x100;
   private static final int AT_REMOVEDIR = 0x200;
+  private static final int AT_EACCESS = 0x200;
+  private static final int FACCESSAT2 = 439;
   private static final int STATX_BASIC_STATS = 0x7ff;
   private static final int AT_STATX_FORCE_SYNC = 0x2000;
   private static final int LISTED_BYTES = 64 << 10;
@@ -299,7 +301,7 @@ public final class FilesAt {
 
   /** A path for calls that take no descriptor. */
   private static byte[] whole(int directory, String path) throws SystemCallException {
-    return bytes("/proc/self/fd/" + directory + "/" + path);
+    return bytes(directory == AT_FDCWD ? path : "/proc/self/fd/" + directory + "/" + path);
   }
 
   /** The names of the extended attributes. Empty if the filesystem has none. */
@@ -317,6 +319,18 @@ public final class FilesAt {
     byte[] file = whole(directory, path);
     byte[] attribute = bytes(name);
     return answer((buffer, bytes) -> CALLS.lgetxattr(file, attribute, buffer, bytes));
+  }
+
+  /** Whether the directory's filesystem says that it does not support such an attribute. */
+  public static boolean lacksXattr(int directory, String name) throws SystemCallException {
+    return CALLS.lgetxattr(whole(directory, "."), bytes(name), new byte[1], 0) < 0
+        && LibC.errno() == EOPNOTSUPP;
+  }
+
+  /** As access(2) for an open file, with the effective ids of this thread. False on any error. */
+  public static boolean mayAccess(int descriptor, int bits) {
+    return CALLS.syscall(FACCESSAT2, descriptor, new byte[1], bits, AT_EACCESS | LibC.AT_EMPTY_PATH)
+        == 0;
   }
 
   /** Fills a buffer and returns how much there is. */

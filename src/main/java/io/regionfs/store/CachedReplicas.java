@@ -239,7 +239,7 @@ public final class CachedReplicas implements AutoCloseable {
       if (found >= needed) {
         break;
       }
-      if (!replica.isHeld() && !spared.test(replica)) {
+      if (!spared.test(replica) && !replica.isHeld()) {
         victims.add(replica);
         found += replica.bytes();
       }

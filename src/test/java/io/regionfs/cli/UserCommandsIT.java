@@ -130,6 +130,21 @@ class UserCommandsIT {
     Files.writeString(origin.resolve("changed"), "newer");
     assertThat(mounts.shell.run("cat", cache.resolve("changed")).succeeded().out())
         .isEqualTo("newer");
+    assertThat(
+            asUser(mounts, "prefetch", cache.resolve("changed"), cache.resolve("team"))
+                .succeeded()
+                .out())
+        .contains("mnt: 2 files");
+    assertThat(
+            mounts
+                .shell
+                .regionfs("seal", mnt.resolve("homes/secret-home"), mnt.resolve("homes/mine"))
+                .succeeded()
+                .out())
+        .contains(cache + " is a cache", "2 files sealed");
+    Path secret = mnt.resolve("homes/secret-home/d");
+    mounts.shell.run("chmod", "600", secret).succeeded();
+    assertThat(asUser(mounts, "prefetch", secret).err()).contains("you may not read it");
     asUser(mounts, "cache", "remove", cache).succeeded();
     assertThat(cache).doesNotExist();
   }

@@ -9,14 +9,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.admin.CacheMessages;
+import io.regionfs.admin.QuotaMessages;
 import io.regionfs.admin.ReplicaMessages;
 import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -26,6 +29,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Caches of other directories, on three hosts without mounts. */
 @SuppressWarnings("NullAway.Init") // set before each test
@@ -187,6 +192,88 @@ class OriginCacheTest {
     assertThat(cache.read(second, "file/a/b")).isEqualTo(old);
     CacheMessages.Import again = cache.refresh(first);
     assertThat(again.added() + again.replaced() + again.removed()).isZero();
+  }
+
+  private static void chmod(Path path, String permissions) throws IOException {
+    Files.setPosixFilePermissions(path, PosixFilePermissions.fromString(permissions));
+  }
+
+  @Test
+  void aNewVersionClosesTheDirectoriesAboveItAndOnlyARefreshOpensThem() throws Exception {
+    TestCache.write(origin.resolve("closes/opens/file"), 10, 1);
+    chmod(origin.resolve("closes"), "rwxr-xr-x");
+    chmod(origin.resolve("closes/opens"), "rwxr-x---");
+    TestCache cache = add();
+    chmod(origin.resolve("closes"), "rwx------");
+    chmod(origin.resolve("closes/opens"), "rwxr-xr-x");
+    byte[] secret = TestCache.write(origin.resolve("closes/opens/file"), 11, 2);
+
+    assertThat(cache.read(second, "closes/opens/file")).isEqualTo(secret);
+
+    assertThat(cache.mode(third, "closes")).isEqualTo("700");
+    assertThat(cache.mode(third, "closes/opens")).isEqualTo("750");
+    cache.refresh(first);
+    assertThat(cache.mode(third, "closes")).isEqualTo("700");
+    assertThat(cache.mode(third, "closes/opens")).isEqualTo("755");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "rwx------, 755, false, 700, true",
+    "rwx------, 755, true, 755, false",
+    "rwx--x--x, 755, false, 755, false",
+    "rwxr-xr-x, 700, true, 700, false"
+  })
+  void theTopIsNoMoreOpenThanBeforeOrThanTheWayToTheOrigin(
+      String above, String before, boolean share, String after, boolean told) throws Exception {
+    chmod(here, above);
+    chmod(origin, "rwxr-xr-x");
+    TestCache cache = new TestCache(first, origin, Integer.parseInt(before, 8), share);
+    for (Host host : List.of(first, second)) {
+      assertThat(cache.refresh(host).restricted() != null).isEqualTo(told);
+      assertThat(cache.mode(third, "")).isEqualTo(after);
+    }
+  }
+
+  @Test
+  void allVersionsOfAFileShowOneNumberAndTheOriginsMode() throws Exception {
+    TestCache.write(origin.resolve("file"), 1, 1);
+    chmod(origin.resolve("file"), "rw-rw-r--");
+    TestCache cache = add();
+    InodeId oldest = cache.inode(second, "file");
+    for (int size = 2; size <= 3; size++) {
+      byte[] changed = TestCache.write(origin.resolve("file"), size, size);
+      cache.refresh(first);
+      assertThat(cache.read(second, "file")).isEqualTo(changed);
+      assertThat(second.files().attributes(cache.inode(second, "file")).shownNumber())
+          .isEqualTo(oldest.value());
+    }
+    assertThat(cache.mode(second, "file")).isEqualTo("664");
+  }
+
+  @Test
+  void filesThatAQuotaRefusesAreNotCounted() throws Exception {
+    var unused = write(120, 10);
+    TestCache cache = new TestCache(first, origin);
+    var set =
+        hosts.cluster.quotas().set(new QuotaMessages.SetLimits(50L, 0L, null, cache.top.value()));
+
+    CacheMessages.Import done = cache.refresh(first);
+
+    assertThat(set.unaware()).isEmpty();
+    assertThat(done.failed()).isPositive();
+    assertThat(List.of(done.files(), done.added(), cache.listed(second).files())).containsOnly(50L);
+  }
+
+  @Test
+  void aPrefetchSpillsOverWhenKeepersAreFull() throws Exception {
+    int files = write(3 * HOST_BYTES / (MIB / 4), MIB / 4).size();
+    TestCache cache = add();
+
+    assertThat(hosts.prefetch(second, inodes(cache, files), 3 * HOST_BYTES))
+        .allMatch(outcome -> outcome.error().isEmpty());
+
+    assertThat(cache.listed(first).cachedBytes()).isEqualTo(3 * HOST_BYTES);
   }
 
   @Test

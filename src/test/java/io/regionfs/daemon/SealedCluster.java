@@ -94,7 +94,7 @@ final class SealedCluster implements AutoCloseable {
   /** The same for the last files of a command that has so many bytes left. */
   List<ReplicaMessages.Outcome> prefetch(Host host, List<InodeId> inodes, long bytesLeft) {
     List<Long> numbers = inodes.stream().map(InodeId::value).toList();
-    var files = new ReplicaMessages.Files(host.id().value(), numbers, bytesLeft);
+    var files = new ReplicaMessages.Files(host.id().value(), numbers, bytesLeft, List.of());
     return prefetch(new ReplicaMessages.Request(++names, List.of(files)));
   }
 
@@ -118,7 +118,7 @@ final class SealedCluster implements AutoCloseable {
   private ReplicaMessages.Request request(Host host, ModelFile... files) {
     List<Long> inodes = Stream.of(files).map(file -> file.inode.value()).toList();
     return new ReplicaMessages.Request(
-        ++names, List.of(new ReplicaMessages.Files(host.id().value(), inodes, 0)));
+        ++names, List.of(new ReplicaMessages.Files(host.id().value(), inodes, 0, List.of())));
   }
 
   static boolean hasWhole(Host host, ModelFile file) {

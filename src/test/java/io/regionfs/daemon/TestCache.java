@@ -27,10 +27,18 @@ final class TestCache {
 
   /** Adds the cache, without its files. */
   TestCache(Host host, Path origin) {
+    this(host, origin, 0755, false);
+  }
+
+  /**
+   * @param mode of the directory before it becomes a cache
+   */
+  TestCache(Host host, Path origin, int mode, boolean share) {
     this.origin = origin;
-    this.top = host.files().makeDirectory(InodeId.ROOT, Name.of("cache"), 0755, CALLER).inode();
+    this.top = host.files().makeDirectory(InodeId.ROOT, Name.of("cache"), mode, CALLER).inode();
     host.files().sync();
-    var unused = host.caches().add(new CacheMessages.Add(top.value(), origin.toString(), null));
+    var unused =
+        host.caches().add(new CacheMessages.Add(top.value(), origin.toString(), null, share));
   }
 
   @CanIgnoreReturnValue
@@ -63,6 +71,12 @@ final class TestCache {
       inode = host.files().lookup(inode, Name.of(name)).inode();
     }
     return inode;
+  }
+
+  /** In octal; the path is empty for the top directory. */
+  String mode(Host host, String path) {
+    return Integer.toOctalString(
+        host.files().attributes(path.isEmpty() ? top : inode(host, path)).mode());
   }
 
   /** Resolves the path once more if the file was replaced meanwhile, as the kernel does. */

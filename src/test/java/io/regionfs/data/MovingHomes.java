@@ -304,7 +304,8 @@ final class MovingHomes implements AutoCloseable {
         false,
         0,
         layout,
-        Seal.NONE);
+        Seal.NONE,
+        inode.value());
   }
 
   /** Tells the service of a file whose regions the caller makes. */

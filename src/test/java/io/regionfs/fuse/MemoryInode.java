@@ -90,7 +90,8 @@ final class MemoryInode {
         false,
         device,
         Layout.NONE,
-        Seal.NONE);
+        Seal.NONE,
+        id.value());
   }
 
   /** When bytes last changed, unless utimens came later. */

@@ -5,10 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.CacheRecord;
+import io.regionfs.proto.OriginRead;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,13 +70,13 @@ class OriginDirectoryTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"u:54321:r, 444", "u:54321:-, 400", "g:54322:-, 440", "'g::-,o::-,u:54321:r', 400"})
+  @CsvSource({"u:54321:r, 644", "u:54321:-, 600", "g:54322:-, 640", "'g::-,o::-,u:54321:r', 600"})
   void theModePermitsNobodyMoreThanTheAclDoes(String acl, String mode) throws Exception {
     Path file = mode(Files.writeString(here.resolve("a"), "private"), "rw-r--r--");
     int status = new ProcessBuilder("setfacl", "-m", acl, file.toString()).start().waitFor();
     assumeThat(status).as("the temporary directory has no ACLs").isZero();
     assertThat(new OriginDirectory(own(here)).find("", List.of("a"), name -> true).values())
-        .extracting(found -> Integer.toOctalString(found.mode()))
+        .extracting(found -> Integer.toOctalString(found.rights().mode()))
         .containsExactly(mode);
   }
 
@@ -146,8 +149,10 @@ class OriginDirectoryTest {
       OriginDirectory origin, String path, Version version, long offset, int length)
       throws IOException {
     byte[] bytes = new byte[length];
+    OriginRead range = OriginRead.newBuilder().setOffset(offset).setLength(length).build();
+    Samples.OfFile samples = new Samples().of(InodeId.ROOT, NodeId.NONE);
     return origin.read(
-            path, version, offset, length, (from, count) -> Memory.get(from, bytes, 0, count))
+            path, version, samples, range, (from, count) -> Memory.get(from, bytes, 0, count))
         ? ByteString.copyFrom(bytes)
         : null;
   }

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
 import io.regionfs.meta.Metadata;
+import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.CacheEntry;
@@ -30,6 +31,7 @@ final class CacheCommands {
   private static final ByteString ORIGIN = ByteString.copyFromUtf8(Metadata.ORIGIN);
   private static final ByteString SLASH = ByteString.copyFromUtf8("/");
   private static final int READ_AND_EXECUTE = 0555;
+  private static final int PERMISSIONS = 0777;
   private static final int OWNER_WRITES = 0200;
   private static final int MOST_LISTED = 10;
 
@@ -157,7 +159,8 @@ final class CacheCommands {
     if (stays && present == null) {
       inodes.quotas().checkRoom(inodes.quotas().within(parent), wanted.getUid());
     }
-    Inode made = stays ? make(parent, place, wanted, newInode, now) : null;
+    Inode made =
+        stays ? make(parent, placeOf(place, wanted, present, now), wanted, newInode, now) : null;
     if (entry != null && made != null) {
       inodes.replace(parent, entry, made);
     } else if (entry != null) {
@@ -184,7 +187,7 @@ final class CacheCommands {
             .setTarget(wanted.getTarget())
             .build();
     int gid = wanted.getGid();
-    int mode = wanted.getMode() & READ_AND_EXECUTE;
+    int mode = modeOf(wanted, now);
     Inode inode =
         switch (wanted.getType()) {
           case FILE_TYPE_DIRECTORY ->
@@ -198,10 +201,37 @@ final class CacheCommands {
     inode.quota = inodes.quotas().within(parent);
     inodes.put(inode);
     inodes.quotas().added(inode);
-    ByteString path = place.getPath().isEmpty() ? place.getPath() : place.getPath().concat(SLASH);
-    inodes.setXattrs(
-        inode, xattrs(place.toBuilder().setPath(path.concat(wanted.getName())).build()));
+    inodes.setXattrs(inode, xattrs(place));
     return inode;
+  }
+
+  private static int modeOf(CacheEntry wanted, Stamp now) {
+    return wanted.getMode()
+        & (now.revision() >= Revision.CACHES_KEEP_IDENTITY ? PERMISSIONS : READ_AND_EXECUTE);
+  }
+
+  /**
+   * A program may stat one version of a file and open the next. cp(1) gives up if their numbers
+   * differ.
+   */
+  private static OriginRecord placeOf(
+      OriginRecord parent, CacheEntry wanted, @Nullable Inode replaced, Stamp now) {
+    ByteString path =
+        parent.getPath().isEmpty() ? parent.getPath() : parent.getPath().concat(SLASH);
+    OriginRecord.Builder place = parent.toBuilder().setPath(path.concat(wanted.getName()));
+    if (now.revision() >= Revision.CACHES_KEEP_IDENTITY
+        && wanted.getType() == FileType.FILE_TYPE_FILE
+        && replaced != null
+        && replaced.type() == FileType.FILE_TYPE_FILE) {
+      long first = firstVersionOf(replaced);
+      place.setFirstVersion(first != 0 ? first : replaced.id);
+    }
+    return place.build();
+  }
+
+  /** As in {@link OriginRecord}, for a file of a cache. */
+  static long firstVersionOf(Inode file) {
+    return parse(file, ORIGIN, OriginRecord.parser()).getFirstVersion();
   }
 
   private void follow(Directory directory, CacheEntry wanted, Stamp now) {
@@ -211,7 +241,7 @@ final class CacheCommands {
     }
     directory.uid = wanted.getUid();
     directory.gid = wanted.getGid();
-    directory.setMode(wanted.getMode() & READ_AND_EXECUTE);
+    directory.setMode(modeOf(wanted, now));
     directory.followOrigin(wanted);
     directory.changed(now);
   }

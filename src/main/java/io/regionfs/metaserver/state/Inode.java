@@ -215,14 +215,15 @@ class Inode {
     return ctime;
   }
 
-  /** When the file was made or last written. Times that a program has set do not make it older. */
+  /** When the file was made or last written. Too early if a program has set its time back. */
   final long writtenAt() {
     return Math.max(btime, Math.min(mtime, ctime));
   }
 
   /** When the file was last written or read, as far as its times show it. */
   final long usedAt(long now) {
-    return Math.min(now, Math.max(writtenAt(), atime <= now ? atime : 0));
+    long written = mtime < btime ? ctime : writtenAt(); // as cp -p leaves it
+    return Math.min(now, Math.max(written, atime <= now ? atime : 0));
   }
 
   /** The memory that the home uses for the file, as it reported last. */
@@ -260,6 +261,7 @@ class Inode {
             .setNoXattrs((xattrs == null || xattrs.isEmpty()) && !StoredLayouts.isInXattrs(layout))
             .setDevice(device())
             .setSealed(hasOrigin || Seals.isSealed(this))
+            .setFirstVersion(hasOrigin ? CacheCommands.firstVersionOf(this) : 0)
             .setSealPending(Seals.isPending(this))
             .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this));
     if (layout.part(0).hasBackups()) {

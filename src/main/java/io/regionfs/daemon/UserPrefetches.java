@@ -1,0 +1,54 @@
+package io.regionfs.daemon;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ReplicaMessages.Files;
+import io.regionfs.admin.ReplicaMessages.Outcome;
+import io.regionfs.admin.ReplicaMessages.Report;
+import io.regionfs.admin.ReplicaMessages.Reports;
+import io.regionfs.admin.ReplicaMessages.Request;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+
+/**
+ * Passes on the {@code prefetch} of an ordinary user on root's mount, for the files that the user
+ * could also load by reading them.
+ */
+record UserPrefetches(ReplicaControl control, UserPaths paths) {
+  private static final Outcome DENIED =
+      new Outcome(true, 0, "you may not read it, or it has been replaced");
+
+  Reports prefetch(Request request) {
+    List<Files> permitted = request.hosts().stream().map(this::permitted).toList();
+    List<Report> reports = control.prefetch(new Request(request.ticket(), permitted)).hosts();
+    return new Reports(
+        IntStream.range(0, reports.size())
+            .mapToObj(i -> withDenied(reports.get(i), permitted.get(i), request.hosts().get(i)))
+            .toList());
+  }
+
+  private Files permitted(Files asked) {
+    if (asked.paths() == null || asked.paths().size() != asked.inodes().size()) {
+      throw new CommandException("permission denied: the request has no path for each file");
+    }
+    List<Long> inodes =
+        IntStream.range(0, asked.inodes().size())
+            .filter(i -> paths.mayRead(asked.paths().get(i), asked.inodes().get(i)))
+            .mapToObj(asked.inodes()::get)
+            .toList();
+    return new Files(asked.host(), inodes, asked.bytesLeft(), List.of());
+  }
+
+  private static Report withDenied(Report report, Files permitted, Files asked) {
+    if (!report.error().isEmpty()) {
+      return report;
+    }
+    Map<Long, Outcome> outcomes = new HashMap<>();
+    for (int i = 0; i < report.files().size(); i++) {
+      outcomes.put(permitted.inodes().get(i), report.files().get(i));
+    }
+    return new Report(
+        "", asked.inodes().stream().map(inode -> outcomes.getOrDefault(inode, DENIED)).toList());
+  }
+}

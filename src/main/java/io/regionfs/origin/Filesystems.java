@@ -1,0 +1,41 @@
+package io.regionfs.origin;
+
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.MountTable;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
+
+/**
+ * The types of the filesystems within an origin. Device numbers are used again after an unmount, so
+ * an object is for a short time. Safe for use by many threads.
+ */
+final class Filesystems {
+  private static final Pattern WITH_SERVER =
+      Pattern.compile("nfs4?|cifs|smb3|afs|gpfs|9p|virtiofs|fuse.*");
+
+  private final Map<Long, String> types = new ConcurrentHashMap<>();
+
+  boolean isFuse(FileStat file) {
+    return typeOf(file).startsWith("fuse");
+  }
+
+  /** Whether a server decides who may use the file, by rules that its mode need not show. */
+  boolean serverDecides(FileStat file) {
+    return WITH_SERVER.matcher(typeOf(file)).matches();
+  }
+
+  /** Empty for a device without a mount of its own, such as a subvolume of btrfs. */
+  private String typeOf(FileStat file) {
+    return types.computeIfAbsent(
+        file.filesystem(),
+        numbers -> {
+          String device = (numbers >>> Integer.SIZE) + ":" + numbers.intValue();
+          return MountTable.now().mounts().stream()
+              .filter(mount -> mount.device().equals(device))
+              .map(MountTable.Mount::type)
+              .findAny()
+              .orElse("");
+        });
+  }
+}

@@ -1,0 +1,63 @@
+package io.regionfs.origin;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.Messages;
+import io.regionfs.model.FileType;
+import io.regionfs.proto.CacheEntry;
+import io.regionfs.proto.CacheImport;
+
+/** The counts and remarks of one import. Safe for use by many threads. */
+final class ImportProgress {
+  private static final int MOST_REMARKS = 10;
+
+  @GuardedBy("this")
+  private final CacheImport.Builder state = CacheImport.newBuilder();
+
+  synchronized CacheImport state() {
+    return state.build();
+  }
+
+  /** The cache has a file of this size. */
+  synchronized void shows(long bytes) {
+    state.setFiles(state.getFiles() + 1).setBytes(state.getBytes() + bytes);
+  }
+
+  synchronized boolean removed(int names) {
+    state.setRemoved(state.getRemoved() + names);
+    return true;
+  }
+
+  synchronized void committed(CacheEntry change) {
+    if (change.getTypeValue() == 0) {
+      state.setRemoved(state.getRemoved() + 1);
+    } else if (change.getReplaces() == 0) {
+      state.setAdded(state.getAdded() + 1);
+    } else if (Messages.type(change.getType()) != FileType.DIRECTORY) {
+      state.setReplaced(state.getReplaced() + 1);
+    }
+  }
+
+  synchronized void restricted(String shownPath) {
+    if (state.getRestricted().isEmpty()) {
+      state.setRestricted(shownPath);
+    }
+  }
+
+  synchronized void leftOut(String shownPath, String why) {
+    state.setLeftOut(state.getLeftOut() + 1);
+    if (state.getLeftOut() <= MOST_REMARKS) {
+      state.addRemarks(shownPath + " is left out: " + why);
+    }
+  }
+
+  synchronized void failed(String shownPath, String why) {
+    state.setFailed(state.getFailed() + 1);
+    if (state.getFailed() <= MOST_REMARKS) {
+      state.addRemarks(shownPath + ": " + why);
+    }
+  }
+
+  synchronized void finished() {
+    state.setFinished(true);
+  }
+}

@@ -1,0 +1,156 @@
+package io.regionfs.origin;
+
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import java.io.IOException;
+import java.util.OptionalLong;
+import java.util.zip.CRC32C;
+
+/** One read of a range from an open file of an origin. Any call may block for ever. */
+final class RangeRead implements AutoCloseable {
+  /** What O_DIRECT needs of addresses and lengths. */
+  private static final int BLOCK_BYTES = 4096;
+
+  /** Of each end. The kernel would end a read of whole blocks at the size that it knows. */
+  private static final int SAMPLE_BYTES = (16 << 10) - 1;
+
+  private final Version version;
+  private final long offset;
+  private final int length;
+  private final long memory;
+  private final long buffer;
+  private OptionalLong sample = OptionalLong.empty();
+
+  RangeRead(Version version, long offset, int length) {
+    this.version = version;
+    this.offset = offset;
+    this.length = length;
+    this.memory = Memory.allocate(length + 2L * BLOCK_BYTES);
+    this.buffer = wholeBlocks(memory);
+  }
+
+  /** The address of the bytes that were read. */
+  long bytes() {
+    return buffer;
+  }
+
+  /** See {@link Samples}. Empty if the file's attributes can be trusted. */
+  OptionalLong sample() {
+    return sample;
+  }
+
+  /**
+   * Returns false if the file is not of the version, before or after it was read.
+   *
+   * @param sampled whether the caller has an earlier sample of the file
+   */
+  boolean from(int file, Filesystems filesystems, boolean sampled) throws IOException {
+    FileStat before = FilesAt.stat(file, "");
+    // Cached attributes of a network filesystem may be older than the version.
+    if (!version.isOf(before) && !version.isOf(FilesAt.stat(file, "", true))) {
+      return false;
+    }
+    if (filesystems.isFuse(before)) {
+      return readWithSample(file, sampled) && version.isOf(FilesAt.stat(file, "", true));
+    }
+    long done = readDirectlyIfPiece(file);
+    done += read(file, buffer + done, offset + done, length - done);
+    if (!version.isOf(FilesAt.stat(file, "", true))) {
+      return false;
+    }
+    if (done < length) {
+      throw new IOException("it has fewer bytes than its size says");
+    }
+    return true;
+  }
+
+  /** Returns false if the file does not end at its size, or its sample changes meanwhile. */
+  private boolean readWithSample(int file, boolean sampled) throws IOException {
+    boolean unused = setDirect(file, true); // FUSE needs no alignment
+    if (length == version.size() && length % BLOCK_BYTES != 0) {
+      int end = Math.min(length, SAMPLE_BYTES);
+      boolean whole = read(file, buffer, 0, length + 1) == length;
+      sample = OptionalLong.of(checksum(buffer, buffer + length - end, end));
+      return whole;
+    }
+    OptionalLong before = sampled ? OptionalLong.empty() : takeSample(file);
+    if (!(sampled || before.isPresent()) || read(file, buffer, offset, length) < length) {
+      return false;
+    }
+    sample = takeSample(file);
+    return sample.isPresent() && (sampled || sample.equals(before));
+  }
+
+  /** Empty if the file does not end at its size. */
+  private OptionalLong takeSample(int file) throws IOException {
+    int end = (int) Math.min(version.size(), SAMPLE_BYTES);
+    long head = Memory.allocate(2L * end + 1);
+    try {
+      boolean fits =
+          read(file, head, 0, end) == end
+              && read(file, head + end, version.size() - end, end + 1) == end;
+      return fits ? OptionalLong.of(checksum(head, head + end, end)) : OptionalLong.empty();
+    } finally {
+      Memory.free(head);
+    }
+  }
+
+  private static long checksum(long head, long tail, int bytes) {
+    return checksum(head, bytes) << Integer.SIZE | checksum(tail, bytes);
+  }
+
+  private static long checksum(long address, int length) {
+    byte[] bytes = new byte[length];
+    Memory.get(address, bytes, 0, length);
+    CRC32C sum = new CRC32C();
+    sum.update(bytes);
+    return sum.getValue();
+  }
+
+  /** Returns fewer bytes only at the file's end. */
+  private static long read(int file, long address, long from, long wanted) throws IOException {
+    long done = 0;
+    for (long got = 1; got > 0 && done < wanted; done += got) {
+      got = LibC.INSTANCE.pread(file, address + done, wanted - done, from + done);
+      if (got < 0) {
+        throw FilesAt.failure();
+      }
+    }
+    return done;
+  }
+
+  /**
+   * A piece goes into a cached replica, so the origin's page cache need not get it too. Returns how
+   * many bytes were read: 0 if the filesystem refuses that.
+   */
+  private long readDirectlyIfPiece(int file) {
+    boolean isPiece =
+        offset % OriginService.MOST_BYTES == 0
+            && length == Math.min(OriginService.MOST_BYTES, version.size() - offset);
+    if (!isPiece || !setDirect(file, true)) {
+      return 0;
+    }
+    long got = LibC.INSTANCE.pread(file, buffer, wholeBlocks(length), offset);
+    if (got < length) {
+      boolean unused = setDirect(file, false);
+    }
+    return Math.max(0, got);
+  }
+
+  private static boolean setDirect(int file, boolean direct) {
+    int flags = LibC.INSTANCE.fcntl(file, LibC.F_GETFL, 0);
+    int wanted = direct ? flags | LibC.O_DIRECT : flags & ~LibC.O_DIRECT;
+    return flags >= 0 && LibC.INSTANCE.fcntl(file, LibC.F_SETFL, wanted) >= 0;
+  }
+
+  private static long wholeBlocks(long bytes) {
+    return (bytes + BLOCK_BYTES - 1) & -BLOCK_BYTES;
+  }
+
+  @Override
+  public void close() {
+    Memory.free(memory);
+  }
+}

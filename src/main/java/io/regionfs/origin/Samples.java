@@ -1,0 +1,68 @@
+package io.regionfs.origin;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * Tells the versions of a file apart if its attributes do not. A FUSE filesystem such as rclone
+ * shows old attributes for minutes, while it reads the new bytes. So the first <i>sample</i> of a
+ * file, a checksum of its two ends, becomes part of its version. The host at which the cache was
+ * added decides which sample was the first. Safe for use by many threads.
+ */
+final class Samples {
+  private static final int MOST_REMEMBERED = 100_000;
+
+  /** The most recently used last. */
+  @GuardedBy("this")
+  private final Map<InodeId, Long> first = new LinkedHashMap<>(16, 0.75f, true);
+
+  private volatile Question others = (host, file, sample) -> true;
+
+  /** Asks a host for {@link #offer}. True also if the host does not answer. */
+  @FunctionalInterface
+  interface Question {
+    boolean isFirstAt(NodeId host, InodeId file, long sample);
+  }
+
+  /** The samples of one file. */
+  interface OfFile {
+    boolean isKnown();
+
+    /** May wait for another host. */
+    boolean matches(long sample);
+  }
+
+  void askBy(Question question) {
+    others = question;
+  }
+
+  /** Returns whether it is the file's first sample, or equals it. */
+  synchronized boolean offer(InodeId file, long sample) {
+    boolean same = first.computeIfAbsent(file, key -> sample) == sample;
+    if (first.size() > MOST_REMEMBERED) {
+      first.remove(first.keySet().iterator().next());
+    }
+    return same;
+  }
+
+  private synchronized boolean has(InodeId file) {
+    return first.containsKey(file);
+  }
+
+  OfFile of(InodeId file, NodeId adder) {
+    return new OfFile() {
+      @Override
+      public boolean isKnown() {
+        return has(file);
+      }
+
+      @Override
+      public boolean matches(long sample) {
+        return (has(file) || others.isFirstAt(adder, file, sample)) && offer(file, sample);
+      }
+    };
+  }
+}
