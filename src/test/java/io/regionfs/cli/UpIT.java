@@ -252,7 +252,7 @@ class UpIT {
           for signal in USR1 USR2 INT TERM; do scancel --signal=$signal "$SLURM_JOB_ID"; done
           srun sh -c 'echo "$LC_ALL" >"$REGIONFS_MOUNT/$(hostname)"; exit 7'
           END
-          SLURM_GPUS=4 regionfs run /mnt/r --memory 32M --stage-out out -- env -u SLURM_GPUS sh command
+          regionfs run /mnt/r --memory 32M --stage-out out -- sh command
           echo "exit code $?"
           regionfs up /mnt/r --memory 32M
           touch ready
@@ -263,7 +263,7 @@ class UpIT {
               .on(
                   "login",
                   """
-                  job=$(sbatch --parsable --nodes=2 --output=log job)
+                  job=$(sbatch --parsable --nodes=2 --gpus=4 --output=log job)
                   while [ ! -e ready ] && [ -n "$(squeue --noheader)" ]; do sleep 0.2; done
                   ssh gpu02 grep -c /mnt/r /proc/mounts; scancel "$job"; cat log""")
               .out();

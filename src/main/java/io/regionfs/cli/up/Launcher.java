@@ -77,6 +77,10 @@ record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) {
       words.addAll(List.of("srun", "--overlap", "--whole", "--nodes=1", "--ntasks=1"));
       words.addAll(List.of("--ntasks-per-node=1", "--cpu-bind=none", "--mpi=none", "--chdir=/"));
       words.addAll(List.of("--export=ALL", "--job-name=regionfs", "--nodelist=" + host));
+      // A step inherits the job's request for GPUs, which a single host may not satisfy.
+      if (System.getenv().keySet().stream().anyMatch(name -> name.matches("SLURM_.*GPU.*"))) {
+        words.add("--gres=none");
+      }
       words.addAll(terminal ? List.of("--pty") : List.of());
     } else if (usesSsh(host)) {
       words.addAll(ssh());
