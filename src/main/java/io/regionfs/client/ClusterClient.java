@@ -75,6 +75,7 @@ public final class ClusterClient implements AutoCloseable {
               new RemoteRegions(metadata, fabric, transports.calls(), transports.remoteOptions()));
       session = lifetimes.add("membership", join(transports, metadata, lent, options));
       ClusterRegions all = new ClusterRegions(regions, metadata);
+      all.appendIds().node(session.node());
       all.loadBy(
           lifetimes.add(
               "origins", new OriginClient(metadata, transports.calls(), options.timeout(), true)));

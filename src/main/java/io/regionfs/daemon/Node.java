@@ -362,6 +362,7 @@ public final class Node implements ServingProcess {
             "lent memory",
             LentMemory.open(
                 directory.options(), fabric, ports.memory().address(), remote::newBuffer));
+    records.keepAppendsIn(directory.base());
     lent.recordAppendsIn(records.appends());
     lent.recordDrainIn(records);
     lifetimes.add("fate of the memory", () -> settle(directory, lent, state));

@@ -3,6 +3,7 @@ package io.regionfs.data;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.AppendIds;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
@@ -42,6 +43,7 @@ public final class ClusterRegions implements Regions {
   private final Regions local;
   private final Regions remote;
   private final Metadata metadata;
+  private final AppendIds appendIds = AppendIds.ofProcess();
   private volatile @Nullable SealedCache cache;
   private volatile @Nullable Origins origins;
 
@@ -52,11 +54,17 @@ public final class ClusterRegions implements Regions {
     this.local = local;
     this.remote = remote;
     this.metadata = metadata;
+    appendIds.node(new NodeId(turn & Integer.MAX_VALUE));
   }
 
   /** For a program that lends no memory. */
   public ClusterRegions(Regions remote, Metadata metadata) {
     this(NodeId.NONE, remote, remote, metadata);
+  }
+
+  /** Gives the ids of appends that no request of the kernel has asked for. */
+  public AppendIds appendIds() {
+    return appendIds;
   }
 
   /** From now on, sealed files are read through this cache. */
@@ -150,7 +158,7 @@ public final class ClusterRegions implements Regions {
       parts.forEach(Region::close);
       throw e;
     }
-    return joined(layout, parts);
+    return joined(inode, layout, parts);
   }
 
   /**
@@ -192,7 +200,7 @@ public final class ClusterRegions implements Regions {
               ? openPart(inode, layout, part.primary(), false)
               : at(host).readBackup(inode, host, number));
     }
-    return joined(layout, parts);
+    return joined(inode, layout, parts);
   }
 
   /** This host if it has the part. Other hosts take turns, and begin elsewhere for each file. */
@@ -203,10 +211,12 @@ public final class ClusterRegions implements Regions {
         : hosts.get(Math.floorMod(inode.value() + turn, hosts.size()));
   }
 
-  private Region joined(Layout layout, List<Region> parts) {
-    return parts.size() == 1
-        ? parts.get(0)
-        : new MultipartRegion(new Parts(layout, parts), this::areAllUpgraded);
+  private Region joined(InodeId inode, Layout layout, List<Region> regions) {
+    if (regions.size() == 1) {
+      return regions.get(0);
+    }
+    Parts parts = new Parts(layout, regions);
+    return new MultipartRegion(parts, new TurnFences(inode, parts, this));
   }
 
   void changeLayout(InodeId inode, Layout next) {

@@ -9,13 +9,13 @@ import org.jspecify.annotations.Nullable;
  * so that every replica gets them and the size at once. All of them must come from one buffer.
  */
 public abstract class DeferredTurn implements Region.Turn {
-  private final long size;
+  private final Start start;
   private final List<Fill> fills = new ArrayList<>();
 
   private record Fill(long offset, TransferBuffer source, int position, int length) {}
 
-  protected DeferredTurn(long size) {
-    this.size = size;
+  protected DeferredTurn(Start start) {
+    this.start = start;
   }
 
   /** As {@link Region#extend(Extension, TransferBuffer, int)}, in this turn. */
@@ -23,8 +23,8 @@ public abstract class DeferredTurn implements Region.Turn {
       Extension extension, @Nullable TransferBuffer source, int position);
 
   @Override
-  public long size() {
-    return size;
+  public Start start() {
+    return start;
   }
 
   @Override

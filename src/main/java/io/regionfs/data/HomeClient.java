@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * home refuses a call, this is an FsException with the home's errno.
  */
 final class HomeClient {
+  /** More are not listed in a request, which has to fit a message. */
+  private static final int MOST_AWAITED = 256;
+
   private final Homes homes;
   private final NodeId self;
   private final long clientId = new SecureRandom().nextLong();
@@ -47,11 +50,11 @@ final class HomeClient {
    */
   HomeReply once(HomeConnection link, HomeCall call, Duration deadline)
       throws RpcException, InterruptedException {
-    long sequence = begin();
+    Request request = begin(call);
     try {
-      return granted(link.call(request(sequence, call), deadline));
+      return granted(link.call(request, deadline));
     } finally {
-      end(sequence);
+      end(request.getSequence());
     }
   }
 
@@ -71,7 +74,20 @@ final class HomeClient {
   private Reply reply(NodeId home, HomeCall call, Duration deadline, boolean againIsAnAnswer) {
     NumberedCall numbered = new NumberedCall(call, deadline, againIsAnAnswer);
     try {
-      return homes.untilDone(home, numbered);
+      Reply reply = homes.untilDone(home, numbered);
+      if (call.hasChangeWord()) {
+        granted(reply);
+      }
+      return reply;
+    } catch (FsException e) {
+      // After EIO, an operation is repeated at the next home. That recognises only appends.
+      if (numbered.unanswered && e.errno() == Errno.EIO && call.hasChangeWord()) {
+        throw new FsException(
+            Errno.ECONNRESET,
+            "the home has not answered an atomic operation, which may have taken effect or not",
+            e);
+      }
+      throw e;
     } finally {
       numbered.end();
     }
@@ -85,7 +101,11 @@ final class HomeClient {
     private final HomeCall call;
     private final Duration deadline;
     private final boolean againIsAnAnswer;
+    private final long since = System.nanoTime();
     private @Nullable Request request;
+
+    /** Whether an attempt may have been carried out although no answer has come. */
+    private boolean unanswered;
 
     NumberedCall(HomeCall call, Duration deadline, boolean againIsAnAnswer) {
       this.call = call;
@@ -95,17 +115,26 @@ final class HomeClient {
 
     @Override
     public Reply with(HomeConnection link) throws RpcException, InterruptedException {
-      Request numbered = request;
-      if (numbered == null) {
-        numbered = request(begin(), call);
-        request = numbered;
+      Request numbered = request != null ? request : begin(call);
+      request = numbered;
+      Reply reply;
+      try {
+        reply = link.call(unanswered ? withAge(numbered) : numbered, deadline);
+      } catch (RpcException e) {
+        unanswered |= e.outcome() == RpcException.Outcome.UNKNOWN;
+        throw e;
       }
-      Reply reply = link.call(numbered, deadline);
       if (reply.getErrno() == Errno.EAGAIN.code() && !againIsAnAnswer) {
         end();
         granted(reply);
       }
       return reply;
+    }
+
+    private Request withAge(Request numbered) {
+      Request.Builder repeated = numbered.toBuilder();
+      repeated.getHomeBuilder().setUnansweredNanos(System.nanoTime() - since);
+      return repeated.build();
     }
 
     void end() {
@@ -128,27 +157,22 @@ final class HomeClient {
     return reply.getHome();
   }
 
-  private Request request(long sequence, HomeCall call) {
-    return Request.newBuilder()
-        .setClientId(clientId)
-        .setSequence(sequence)
-        .setAcknowledged(acknowledged())
-        .setNode(self.value())
-        .setHome(call)
-        .build();
-  }
-
-  private synchronized long begin() {
-    long sequence = ++lastSequence;
-    outstanding.add(sequence);
-    return sequence;
+  /** Gives a call its number. {@link #end} must follow. */
+  private Request begin(HomeCall call) {
+    Request.Builder request = Request.newBuilder().setClientId(clientId).setNode(self.value());
+    synchronized (this) {
+      boolean overtakes = !outstanding.isEmpty();
+      request.setAcknowledged(overtakes ? outstanding.first() - 1 : lastSequence).setHome(call);
+      if (overtakes && outstanding.size() <= MOST_AWAITED) {
+        request.getHomeBuilder().getAwaitedBuilder().addAllSequences(outstanding);
+      }
+      outstanding.add(++lastSequence);
+      request.setSequence(lastSequence);
+    }
+    return request.build();
   }
 
   private synchronized void end(long sequence) {
     outstanding.remove(sequence);
-  }
-
-  private synchronized long acknowledged() {
-    return outstanding.isEmpty() ? lastSequence : outstanding.first() - 1;
   }
 }

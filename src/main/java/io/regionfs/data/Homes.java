@@ -1,5 +1,6 @@
 package io.regionfs.data;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -45,6 +46,7 @@ final class Homes implements AutoCloseable {
   private final RemoteOptions options;
   private final RemoteTraffic traffic;
   private final ConcurrentHashMap<NodeId, HomeConnector> peers = new ConcurrentHashMap<>();
+  private final ConcurrentHashMap<NodeId, Pace> paces = new ConcurrentHashMap<>();
   private volatile boolean closed;
 
   /**
@@ -83,6 +85,10 @@ final class Homes implements AutoCloseable {
 
   RemoteOptions options() {
     return options;
+  }
+
+  Pace pace(NodeId home) {
+    return paces.computeIfAbsent(home, unused -> new Pace());
   }
 
   RemoteTraffic traffic() {
@@ -170,17 +176,22 @@ final class Homes implements AutoCloseable {
     }
   }
 
-  /** Makes one attempt, for an operation that is not required to succeed. */
-  void tryOnce(NodeId home, Attempt<?> attempt) {
+  /**
+   * Makes one attempt, for an operation that is not required to succeed. Returns whether it has.
+   */
+  @CanIgnoreReturnValue
+  boolean tryOnce(NodeId home, Attempt<?> attempt) {
     HomeConnector peer = peer(home);
     try {
       HomeConnection link = peer.link();
       attempt.with(link);
+      return true;
     } catch (TransferException | RpcException | FsException e) {
       LOG.debug("Node {} was not told: {}", home, e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+    return false;
   }
 
   /** Makes one attempt, and closes the connection if that fails. */

@@ -5,6 +5,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.RequestProgress;
 import java.time.Instant;
@@ -59,8 +60,8 @@ public final class LayoutRegion implements Region {
     while (true) {
       PartFailure failed;
       try {
+        AttemptGuard.check(); // also if this host is the primary, which no connection tells
         if (retry != null) {
-          AttemptGuard.check(); // also if this host is the primary, which no connection tells
           at = next == null ? view : reopen(at, next);
           next = null;
         }
@@ -151,18 +152,56 @@ public final class LayoutRegion implements Region {
     if (made >= 0) {
       return made;
     }
-    long id = progress.appending(view.layout.version());
-    return follow(Growth.AT_END, length, region -> region.append(source, position, length, id));
+    long given = progress.appending(view.layout.version());
+    long id = given != 0 ? given : regions.appendIds().take();
+    try {
+      return follow(Growth.AT_END, length, new Append(source, position, length, id)::attempt);
+    } finally {
+      if (given == 0) {
+        regions.appendIds().giveBack(id);
+      }
+    }
   }
 
-  /** As {@link #findAppend}. */
+  /** One append. Before it is repeated, the home says whether an earlier attempt has made it. */
+  private final class Append {
+    private final TransferBuffer source;
+    private final int position;
+    private final int length;
+    private final long id;
+    private final long since = System.nanoTime();
+    private final NodeId firstHome = view.layout.home();
+    private boolean attempted;
+    private boolean elsewhere;
+
+    Append(TransferBuffer source, int position, int length, long id) {
+      this.source = source;
+      this.position = position;
+      this.length = length;
+      this.id = id;
+    }
+
+    long attempt(Region region) {
+      elsewhere |= !view.layout.home().equals(firstHome);
+      long made =
+          attempted
+              ? region.findAppend(new AppendQuery(id, System.nanoTime() - since, elsewhere, false))
+              : -1;
+      attempted = true;
+      return made >= 0 ? made : region.append(source, position, length, id);
+    }
+  }
+
+  /** As {@link #findAppend}, for the append of an earlier process. */
   private long offsetOf(RequestProgress.Append append) {
     return follow(
         region ->
             region.findAppend(
-                append.id(),
-                System.nanoTime() - append.since(),
-                view.layout.version() != append.layoutVersion()));
+                new AppendQuery(
+                    append.id(),
+                    System.nanoTime() - append.since(),
+                    view.layout.version() != append.layoutVersion(),
+                    true)));
   }
 
   @Override

@@ -59,6 +59,10 @@ public final class MemoryBatch {
   private long bytesRead;
   private long bytesWritten;
   private boolean isPosted;
+
+  /** The bytes in the device's batch. */
+  private long deviceBytes;
+
   private @Nullable HomeConnection required;
   private @Nullable HomeConnection used;
 
@@ -234,7 +238,12 @@ public final class MemoryBatch {
   void begin(HomeConnection connection) {
     used = connection;
     isPosted = false;
+    clearDevice();
+  }
+
+  private void clearDevice() {
     device.clear();
+    deviceBytes = 0;
   }
 
   /** Whether the map has everything that an operation needs. */
@@ -255,18 +264,20 @@ public final class MemoryBatch {
    * Hands an operation to the device. It may consist of several parts. If the device's batch is
    * full, this method carries it out first.
    */
-  void post(ExposureMap map, int operation, Connection connection, Duration deadline)
-      throws TransferException {
+  void post(ExposureMap map, int operation, Way way) throws TransferException {
     long end = ends[operation];
     long position = offsets[operation];
     int index = map.firstEndingAfter(position);
     while (position < end) {
-      Entry entry = map.get(index++);
-      long stop = Math.min(end, entry.end());
-      if (device.size() >= Batch.MAX_OPERATIONS - 1) {
-        execute(connection, deadline);
-        device.clear();
+      Entry entry = map.get(index);
+      long stop = way.pace.pieceEnd(position, Math.min(end, entry.end()));
+      index += stop == entry.end() ? 1 : 0;
+      if (device.size() >= Batch.MAX_OPERATIONS - 1
+          || way.pace.exceeds(deviceBytes, stop - position)) {
+        execute(way);
+        clearDevice();
       }
+      deviceBytes += stop - position;
       long local = addresses[operation] + (position - offsets[operation]);
       int length = (int) (stop - position);
       if (kinds[operation] == Kind.WRITE && position > offsets[operation]) {
@@ -301,13 +312,19 @@ public final class MemoryBatch {
         2 * Long.BYTES);
   }
 
-  void execute(Connection connection, Duration deadline) throws TransferException {
+  /** Where the device's batches go, and how long each may take. */
+  record Way(Connection connection, Pace pace, Duration deadline) {}
+
+  void execute(Way way) throws TransferException {
     if (device.size() > 0) {
       boolean wasPosted = isPosted;
       isPosted = true;
+      long start = way.pace.start();
       try {
-        connection.executeUninterruptibly(device, deadline);
+        way.connection.executeUninterruptibly(device, way.deadline);
+        way.pace.onDone(start, deviceBytes);
       } catch (TransferException e) {
+        way.pace.onFailure(e);
         isPosted = wasPosted || e.mayHaveBegun();
         throw e;
       }

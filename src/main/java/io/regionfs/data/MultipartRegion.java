@@ -11,7 +11,6 @@ import io.regionfs.posix.Memory;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -29,16 +28,15 @@ final class MultipartRegion implements Region {
   private static final long ALLOCATED_BYTES = 64 << 20;
 
   private final Parts parts;
-  private final BooleanSupplier allTakeTurns;
+  private final TurnFences fences;
   private volatile KnownSize known = KnownSize.NONE;
 
   /**
    * @param parts {@link #close} closes them
-   * @param allTakeTurns whether no node of the former release lives
    */
-  MultipartRegion(Parts parts, BooleanSupplier allTakeTurns) {
+  MultipartRegion(Parts parts, TurnFences fences) {
     this.parts = parts;
-    this.allTakeTurns = allTakeTurns;
+    this.fences = fences;
     long piece = parts.layout().isStriped() ? parts.layout().stripeBytes() : MAX_SIZE;
     parts.regions().forEach(part -> part.writesInPiecesOf(piece));
   }
@@ -68,7 +66,7 @@ final class MultipartRegion implements Region {
     Boolean unused =
         SizeChange.run(
             parts,
-            allTakeTurns,
+            fences,
             most,
             turn -> {
               change.accept(turn);
@@ -129,7 +127,7 @@ final class MultipartRegion implements Region {
         done =
             SizeChange.run(
                 parts,
-                allTakeTurns,
+                fences,
                 end - size.bytes(),
                 turn -> extendBy(turn, size, offset, source, position, length));
       }
@@ -151,7 +149,7 @@ final class MultipartRegion implements Region {
       try {
         reserve(parts.pieces(offset, offset + length));
       } catch (PartFailure e) {
-        if (e.failure().errno() == Errno.ENOSPC || e.failure().errno() == Errno.EDQUOT) {
+        if (SizeChange.lacksMemory(e)) {
           turn.free(offset, offset + length);
         }
         throw e;
@@ -217,12 +215,12 @@ final class MultipartRegion implements Region {
       return parts.size(FIRST);
     }
     return SizeChange.run(
-        parts, allTakeTurns, length, turn -> turn.write(turn.size(), source, position, length, id));
+        parts, fences, length, turn -> turn.write(turn.size(), source, position, length, id));
   }
 
   @Override
-  public long findAppend(long id, long ageNanos, boolean layoutChanged) {
-    return parts.ask(FIRST, region -> region.findAppend(id, ageNanos, layoutChanged));
+  public long findAppend(AppendQuery query) {
+    return parts.ask(FIRST, region -> region.findAppend(query));
   }
 
   @Override

@@ -56,21 +56,17 @@ public interface Region extends AutoCloseable {
    * As {@link #append(TransferBuffer, int, int)}, for an operation that is repeated at another home
    * if nobody knows whether the former one has carried it out.
    *
-   * @param id random, the same in each repetition; 0: none. A region with copies at other hosts
-   *     appends only once for a number
+   * @param id from {@link io.regionfs.model.AppendIds}, the same in each repetition; 0: none
    */
   default long append(TransferBuffer source, int position, int length, long id) {
     return append(source, position, length);
   }
 
   /**
-   * The offset of an append that an earlier process of this node has begun; negative if it was not
-   * made. EIO if that cannot be known.
-   *
-   * @param ageNanos since the append began
-   * @param layoutChanged since then, so that another home may have made it
+   * The offset of an append whose answer has not arrived; negative if it was not made. EIO if that
+   * cannot be known.
    */
-  default long findAppend(long id, long ageNanos, boolean layoutChanged) {
+  default long findAppend(AppendQuery query) {
     throw new FsException(Errno.EIO, "it is not known whether an append was made");
   }
 
@@ -101,8 +97,8 @@ public interface Region extends AutoCloseable {
   }
 
   /**
-   * Takes the turn to append, of all hosts, until the result is closed. Nothing is appended
-   * meanwhile, but plain writes do not wait. A host that keeps the turn for five seconds loses it.
+   * Takes the turn to append, of all hosts, until {@link Turn#end}. Nothing is appended meanwhile,
+   * but plain writes do not wait.
    *
    * @param most by how many bytes {@link Turn#commit} may extend the region
    */
@@ -111,9 +107,23 @@ public interface Region extends AutoCloseable {
   }
 
   /** A turn to append. Its methods fail with EAGAIN if everything has to be done again. */
-  interface Turn extends AutoCloseable {
-    /** The size when the turn began. */
-    long size();
+  interface Turn {
+    /**
+     * What the holder hears with the turn.
+     *
+     * @param broken whether operations of an earlier turn may still be on their way
+     * @param leastLayout every part has to refuse older layouts before this turn changes it
+     */
+    record Start(long size, boolean broken, long leastLayout) {}
+
+    Start start();
+
+    /**
+     * Keeps others from taking the turn for five more seconds. Returns false if that is not sure.
+     */
+    default boolean renew() {
+      return true;
+    }
 
     /** Writes bytes without changing the size. */
     void fill(long offset, TransferBuffer source, int position, int length);
@@ -124,8 +134,22 @@ public interface Region extends AutoCloseable {
      */
     long commit(long offset, long end, long id);
 
-    @Override
-    void close();
+    /**
+     * To be called once, also after a commit.
+     *
+     * @param settled whether no operation of this turn or an earlier one can take effect any more
+     */
+    void end(boolean settled);
+  }
+
+  /**
+   * When this returns, no operation under an older version of the file's layout takes effect here
+   * any more.
+   *
+   * @throws FsException EBUSY if it has to be repeated
+   */
+  default void refuseLayoutsBefore(long version) {
+    throw new FsException(Errno.EOPNOTSUPP, "regions are not fenced here");
   }
 
   /** In place of the number of a lease. */

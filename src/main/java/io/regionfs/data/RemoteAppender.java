@@ -6,17 +6,18 @@ import io.regionfs.model.FsException;
 import io.regionfs.proto.Append;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.CommitAppend;
-import io.regionfs.proto.FindAppend;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
-import io.regionfs.proto.Reply;
 import io.regionfs.proto.Store;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Appends to a region whose home is another host. A few bytes are part of the call. For more, the
- * home reserves a range at the end, which this host then writes one-sided. If the home orders all
- * appends itself, it provides memory for the bytes instead.
+ * Appends to a region whose home is another host. A few bytes are part of the call. More are first
+ * written one-sided into memory that the home provides. Either way the home appends them, so bytes
+ * that arrive late never reach the file.
+ *
+ * <p>A file of several parts grows in a {@link Region.Turn} instead, which {@link SizeChange} takes
+ * here.
  */
 final class RemoteAppender {
   /** Most bytes that are sent within a call. */
@@ -45,54 +46,31 @@ final class RemoteAppender {
       region.transfers().traffic().calls().written(length);
       return reply.getAppend().getOffset();
     }
-    while (!region.isAppendedByHome()) {
-      AppendReply reserved = reserve(length);
-      if (reserved.getToken() == 0) {
-        break;
-      }
-      if (fill(reserved, length, local) && isCommitted(reserved, length, id)) {
-        return reserved.getOffset();
-      }
-    }
     return appendStaged(length, local, id);
   }
 
   /** The answer has no token if the home orders appends. */
   private AppendReply reserve(long length) {
-    return region.untilAnswered(HomeCall.newBuilder().setReserveAppend(length), 0).getAppend();
+    return region
+        .untilAnswered(HomeCall.newBuilder().setReserveAppend(length).setFencesTurns(true))
+        .getAppend();
   }
 
-  /** As {@link Region#findAppend}. EOPNOTSUPP if the home is of an older release. */
-  long find(long id, long ageNanos, boolean layoutChanged) {
-    FindAppend.Builder find =
-        FindAppend.newBuilder().setId(id).setAgeNanos(ageNanos).setLayoutChanged(layoutChanged);
-    HomeReply reply = region.untilAnswered(HomeCall.newBuilder().setFindAppend(find));
-    return reply.hasAppend() ? reply.getAppend().getOffset() : -1;
-  }
-
-  /**
-   * Whether an earlier process of the home has committed the append, and ended before it answered.
-   */
-  private boolean wasCommitted(long id) {
+  /** As {@link Region#findAppend}. */
+  long find(AppendQuery query) {
     try {
-      return id != 0 && find(id, 0, false) >= 0;
+      HomeReply reply = region.untilAnswered(HomeCall.newBuilder().setFindAppend(query.message()));
+      return reply.hasAppend() ? reply.getAppend().getOffset() : -1;
     } catch (FsException e) {
       if (e.errno() != Errno.EOPNOTSUPP) {
         throw e;
       }
-      return false;
+      if (query.inherited()) {
+        throw new FsException(
+            Errno.EIO, "the home is too old to tell whether an append was made", e);
+      }
+      return -1; // such a home recognises the id when the append is repeated
     }
-  }
-
-  private boolean isCommitted(AppendReply reserved, long length, long id) {
-    HomeCall.Builder commit = commit(reserved.getToken(), length);
-    commit.getCommitAppendBuilder().setId(id);
-    Reply committed = region.replyTo(commit);
-    if (committed.getErrno() == Errno.EAGAIN.code()) {
-      return wasCommitted(id); // otherwise a truncation cut the range
-    }
-    HomeClient.granted(committed);
-    return true;
   }
 
   /** Appends through memory that the home provides. The home then writes all bytes at once. */
@@ -110,22 +88,6 @@ final class RemoteAppender {
         if (e.errno() != Errno.ESTALE) {
           throw e;
         }
-      }
-    }
-  }
-
-  /**
-   * Writes the data into the reserved range. Returns false if the region has become direct or has
-   * moved, after giving the range back.
-   */
-  private boolean fill(AppendReply reserved, int length, Local local) {
-    boolean filled = false;
-    try {
-      filled = region.untilDone(transfer -> writer.fill(transfer, reserved, length, local));
-      return filled;
-    } finally {
-      if (!filled) {
-        region.tell(commit(reserved.getToken(), 0));
       }
     }
   }
@@ -186,9 +148,19 @@ final class RemoteAppender {
     }
   }
 
-  private void giveBack(AppendReply turn) {
+  private static Region.Turn.Start startOf(AppendReply turn) {
+    return new Region.Turn.Start(turn.getOffset(), turn.getBroken(), turn.getLeastLayout());
+  }
+
+  private boolean renewTurn(AppendReply turn) {
+    return region.tell(HomeCall.newBuilder().setRenewTurn(turn.getToken()));
+  }
+
+  private void giveBack(AppendReply turn, boolean settled) {
     boolean interrupted = Thread.interrupted(); // else others would wait for five seconds
-    region.tell(commit(turn.getToken(), 0));
+    HomeCall.Builder call = commit(turn.getToken(), 0);
+    call.getCommitAppendBuilder().setSettled(settled);
+    region.tell(call);
     if (interrupted) {
       Thread.currentThread().interrupt();
     }
@@ -199,7 +171,7 @@ final class RemoteAppender {
     private boolean ended;
 
     OrderedTurn(AppendReply turn) {
-      super(turn.getOffset());
+      super(startOf(turn));
       this.turn = turn;
     }
 
@@ -211,9 +183,14 @@ final class RemoteAppender {
     }
 
     @Override
-    public void close() {
+    public boolean renew() {
+      return renewTurn(turn);
+    }
+
+    @Override
+    public void end(boolean settled) {
       if (!ended) {
-        giveBack(turn);
+        giveBack(turn, settled);
       }
     }
   }
@@ -227,8 +204,8 @@ final class RemoteAppender {
     }
 
     @Override
-    public long size() {
-      return reserved.getOffset();
+    public Start start() {
+      return startOf(reserved);
     }
 
     @Override
@@ -242,17 +219,23 @@ final class RemoteAppender {
 
     @Override
     public long commit(long offset, long end, long id) {
-      ended = isCommitted(reserved, end - size(), id);
-      if (!ended) {
-        throw new FsException(Errno.EAGAIN, "the turn is over, or the region was cut");
-      }
+      HomeCall.Builder call =
+          RemoteAppender.commit(reserved.getToken(), end - reserved.getOffset());
+      call.getCommitAppendBuilder().setId(id);
+      HomeClient.granted(region.replyTo(call)); // EAGAIN: the turn is over, or the region was cut
+      ended = true;
       return offset;
     }
 
     @Override
-    public void close() {
+    public boolean renew() {
+      return renewTurn(reserved);
+    }
+
+    @Override
+    public void end(boolean settled) {
       if (!ended) {
-        giveBack(reserved);
+        giveBack(reserved, settled);
       }
     }
   }

@@ -295,22 +295,22 @@ public final class RemoteMemory implements AutoCloseable {
     long now = System.currentTimeMillis();
     boolean stamps = batch.changes() && now != stampedMillis;
     try {
-      Duration deadline = deadline(batch);
+      MemoryBatch.Way way = way(at, batch);
       for (int i = 0; i < batch.size(); i++) {
         if (byCall && batch.isAtomic(i)) {
-          batch.execute(link.connection(), deadline);
+          batch.execute(way);
           batch.begin(link);
           batch.old(i, changeByCall(at.remote, batch, i, called));
           called = true;
         } else {
-          batch.post(at.known, i, link.connection(), deadline);
+          batch.post(at.known, i, way);
         }
       }
       if (stamps) {
         long nanos = TimeUnit.MILLISECONDS.toNanos(now);
         batch.postTimes(at.region, Slot.after(at.region.ctimeNanos(), nanos));
       }
-      batch.execute(link.connection(), deadline);
+      batch.execute(way);
     } catch (TransferException e) {
       boolean isRefused = batch.size() == 1 && e.reason() == Reason.REMOTE_ACCESS;
       boolean isOneSided = batch.hasAtomics() && !byCall;
@@ -331,9 +331,12 @@ public final class RemoteMemory implements AutoCloseable {
     homes.traffic().oneSided().written(batch.bytesWritten());
   }
 
-  private Duration deadline(MemoryBatch batch) {
+  private MemoryBatch.Way way(View at, MemoryBatch batch) {
     long bytes = batch.bytesRead() + batch.bytesWritten();
-    return deadlines[Math.min(DEADLINES - 1, Long.SIZE - Long.numberOfLeadingZeros(bytes))];
+    return new MemoryBatch.Way(
+        at.region.link().connection(),
+        at.remote.transfers().pace(),
+        deadlines[Math.min(DEADLINES - 1, Long.SIZE - Long.numberOfLeadingZeros(bytes))]);
   }
 
   /** The home does this once, even if the call is repeated. */
@@ -356,8 +359,8 @@ public final class RemoteMemory implements AutoCloseable {
     for (int i = 0; i < batch.size(); i++) {
       if (batch.isCoveredBy(at.known, i)) {
         batch.begin(link);
-        batch.post(at.known, i, link.connection(), deadline(batch));
-        batch.execute(link.connection(), deadline(batch));
+        batch.post(at.known, i, way(at, batch));
+        batch.execute(way(at, batch));
         continue;
       }
       if (batch.changes(i)) {

@@ -1,5 +1,6 @@
 package io.regionfs.data;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.Transfer.Local;
@@ -76,7 +77,13 @@ final class RemoteRegion implements Region {
     this.overwriter = new RemotePageWriter(writer);
     this.appender = new RemoteAppender(this, writer);
     this.transfers =
-        new Transfer.Source(target, caller, homes.options(), access.workspaces(), homes.traffic());
+        new Transfer.Source(
+            target,
+            caller,
+            homes.options(),
+            access.workspaces(),
+            homes.traffic(),
+            homes.pace(home));
     WriteLeases leases = access.leases();
     this.leased = leases == null ? null : new LeasedWrites(this, leases);
   }
@@ -166,9 +173,11 @@ final class RemoteRegion implements Region {
     return caller.replyOf(home, target.complete(call).build(), deadline(0));
   }
 
-  /** Calls the home once, if it can be reached. */
-  void tell(HomeCall.Builder call) {
-    homes.tryOnce(home, link -> caller.once(link, target.complete(call).build(), deadline(0)));
+  /** Calls the home once, if it can be reached. Returns whether it has carried out the call. */
+  @CanIgnoreReturnValue
+  boolean tell(HomeCall.Builder call) {
+    return homes.tryOnce(
+        home, link -> caller.once(link, target.complete(call).build(), deadline(0)));
   }
 
   /** As {@link RemoteWriter#prepare}. */
@@ -290,14 +299,8 @@ final class RemoteRegion implements Region {
   }
 
   @Override
-  public long findAppend(long id, long ageNanos, boolean layoutChanged) {
-    try {
-      return appender.find(id, ageNanos, layoutChanged);
-    } catch (FsException e) {
-      throw e.errno() == Errno.EOPNOTSUPP
-          ? new FsException(Errno.EIO, "the home is too old to tell whether an append was made", e)
-          : e;
-    }
+  public long findAppend(AppendQuery query) {
+    return appender.find(query);
   }
 
   @Override
@@ -400,6 +403,18 @@ final class RemoteRegion implements Region {
   }
 
   @Override
+  public void refuseLayoutsBefore(long version) {
+    HomeCall.Builder call = HomeCall.newBuilder().setFence(version).setFencesTurns(true);
+    try {
+      var unused = caller.untilAnswered(home, call.setInode(inode().value()).build(), deadline(0));
+    } catch (FsException e) {
+      if (e.errno() != Errno.ESTALE) { // an older release says so if it has the fence already
+        throw e;
+      }
+    }
+  }
+
+  @Override
   public boolean hasMemory(long offset, int length) {
     RemoteRegionState at = state;
     return at != null && at.exposures().covers(offset, offset + length, false);
@@ -419,11 +434,6 @@ final class RemoteRegion implements Region {
     if (!has) {
       Region.super.reserve(offset, length);
     }
-  }
-
-  /** Whether the home carries out appends, so that no range is reserved for them. */
-  boolean isAppendedByHome() {
-    return isPassedThroughAtHome() || isWrittenByHome() || target.copy() != 0;
   }
 
   /** Notes the size word that the home sent in its answer to a store. */

@@ -9,7 +9,6 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -24,6 +23,9 @@ import org.slf4j.LoggerFactory;
  * died. Nobody reads these <i>leftovers</i>, and whoever has the turn frees them before the size
  * moves over them. A node of the former release extends a file without the turn. While such a node
  * lives, the bytes may be those of its write, and stay.
+ *
+ * <p>The holder renews its turn as long as it works. If it falls silent or fails, its operations
+ * may still arrive, so the next holder fences them off first ({@link TurnFences}).
  */
 final class SizeChange {
   /** The size of a part from before the file shrinks until the part has been cut too. */
@@ -31,19 +33,24 @@ final class SizeChange {
 
   private static final Logger LOG = LoggerFactory.getLogger(SizeChange.class);
 
-  /** No attempt begins later, because others may take the turn after five seconds. */
+  private static final long RENEWAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** Without a renewal no attempt begins later, because others may take the turn soon. */
   private static final long TURN_NANOS = TimeUnit.SECONDS.toNanos(4);
 
   private static final long PAGE_BYTES = 4096;
 
   private final Parts parts;
-  private final BooleanSupplier allTakeTurns;
+  private final TurnFences fences;
   private final Turn turn;
-  private final long since = System.nanoTime();
+  private volatile long renewedAt = System.nanoTime();
 
-  private SizeChange(Parts parts, BooleanSupplier allTakeTurns, Turn turn) {
+  /** Whether no operation of this turn or an earlier one may be on its way. */
+  private volatile boolean settled;
+
+  private SizeChange(Parts parts, TurnFences fences, Turn turn) {
     this.parts = parts;
-    this.allTakeTurns = allTakeTurns;
+    this.fences = fences;
     this.turn = turn;
   }
 
@@ -52,23 +59,39 @@ final class SizeChange {
    *
    * @param most by how many bytes a write may extend the file
    */
-  static <T> T run(
-      Parts parts, BooleanSupplier allTakeTurns, long most, Function<SizeChange, T> change) {
-    try (Turn turn = parts.ask(FIRST, first -> first.takeTurn(most))) {
-      return change.apply(new SizeChange(parts, allTakeTurns, turn));
+  static <T> T run(Parts parts, TurnFences fences, long most, Function<SizeChange, T> change) {
+    SizeChange one = new SizeChange(parts, fences, parts.ask(FIRST, first -> first.takeTurn(most)));
+    try {
+      one.begin();
+      return change.apply(one);
+    } finally {
+      one.turn.end(one.settled);
+    }
+  }
+
+  private void begin() {
+    Turn.Start start = turn.start();
+    boolean raises = start.broken() && fences.allTakeTurns();
+    long least = raises ? fences.raise() : start.leastLayout();
+    settled = raises || !start.broken();
+    if (least > parts.layout().version()) {
+      throw fences.outdatedBy(least);
     }
   }
 
   /** The size when the turn began. */
   long size() {
-    return turn.size();
+    return turn.start().size();
   }
 
   /** Passes through the retries of a transfer, which would wait after an EAGAIN. */
   private static final class TurnOver extends RuntimeException {}
 
-  private void checkTurn() {
-    if (System.nanoTime() - since > TURN_NANOS) {
+  private void keepTurn() {
+    long now = System.nanoTime();
+    if (now - renewedAt > RENEWAL_NANOS && turn.renew()) {
+      renewedAt = now;
+    } else if (now - renewedAt > TURN_NANOS) {
       throw new TurnOver();
     }
   }
@@ -76,10 +99,36 @@ final class SizeChange {
   /** Carries out steps that the first part cannot refuse when the turn is over. */
   private void inTime(Runnable steps) {
     try {
-      checkTurn();
-      AttemptGuard.runAlso(this::checkTurn, steps);
+      keepTurn();
+      AttemptGuard.runAlso(this::keepTurn, () -> watched(steps));
     } catch (TurnOver e) {
       throw new FsException(Errno.EAGAIN, "the turn to change the size is over", e);
+    }
+  }
+
+  /** Notes if a step fails in a way that leaves open whether it will still take effect. */
+  private void watched(Runnable step) {
+    try {
+      step.run();
+    } catch (RuntimeException e) {
+      if (!lacksMemory(e)) {
+        settled = false;
+      }
+      throw e;
+    }
+  }
+
+  static boolean lacksMemory(RuntimeException e) {
+    return (e instanceof PartFailure part ? part.failure() : e) instanceof FsException failure
+        && (failure.errno() == Errno.ENOSPC || failure.errno() == Errno.EDQUOT);
+  }
+
+  /** To be called before the file grows over a range. */
+  private void fenceUpTo(long end) {
+    for (int part = FIRST + 1; part < parts.count(); part++) {
+      if (parts.overlaps(part, size(), end)) {
+        fences.ensure(part, turn.start().leastLayout());
+      }
     }
   }
 
@@ -93,48 +142,55 @@ final class SizeChange {
     long end = offset + length;
     OffsetChecks.checkWrite(offset, length);
     try {
-      inTime(() -> store(offset, source, position, parts.pieces(offset, end)));
+      inTime(() -> store(offset, source, position, end));
       return parts.ask(FIRST, first -> turn.commit(offset, end, id));
     } catch (PartFailure e) {
-      if (e.failure().errno() == Errno.ENOSPC || e.failure().errno() == Errno.EDQUOT) {
+      if (lacksMemory(e)) {
         tryTo(() -> free(offset, end));
       }
       throw e;
     }
   }
 
-  private void store(long offset, TransferBuffer source, int position, List<Piece> pieces) {
+  private void store(long offset, TransferBuffer source, int position, long end) {
+    fenceUpTo(end);
     if (offset > size()) {
       freeLeftovers(offset);
     }
+    boolean leavesGap = offset > size();
     parts.forEach(
-        pieces,
+        parts.pieces(offset, end),
         (region, piece) -> {
-          checkTurn();
           int at = position + (int) (piece.offset() - offset);
-          if (piece.part() == FIRST) {
-            if (offset > size() && turn instanceof DeferredTurn) {
-              region.reserve(piece.offset(), piece.length()); // before the size moves over the gap
-            }
-            turn.fill(piece.offset(), source, at, piece.length());
-          } else {
-            region.write(piece.offset(), source, at, piece.length());
-          }
+          watched(() -> store(region, piece, source, at, leavesGap));
         });
-    if (offset > size()) {
-      checkTurn();
+    if (leavesGap) {
+      keepTurn();
       parts.change(FIRST, first -> first.extend(offset)); // clears the gap there
     }
+  }
+
+  private void store(Region part, Piece piece, TransferBuffer source, int at, boolean leavesGap) {
+    keepTurn();
+    if (piece.part() != FIRST) {
+      part.write(piece.offset(), source, at, piece.length());
+      return;
+    }
+    if (leavesGap && turn instanceof DeferredTurn) {
+      part.reserve(piece.offset(), piece.length()); // before the size moves over the gap
+    }
+    turn.fill(piece.offset(), source, at, piece.length());
   }
 
   /** Frees the leftovers of all parts that have bytes between the size and {@code end}. */
   void freeLeftovers(long end) {
     inTime(
         () -> {
+          fenceUpTo(end);
           for (int part = FIRST + 1; part < parts.count(); part++) {
             if (parts.overlaps(part, size(), end)
                 && parts.size(part) > size()
-                && allTakeTurns.getAsBoolean()) {
+                && fences.allTakeTurns()) {
               cut(part, size());
             }
           }
@@ -142,7 +198,7 @@ final class SizeChange {
   }
 
   private void cut(int part, long size) {
-    checkTurn();
+    keepTurn();
     parts.change(part, region -> region.truncate(size));
   }
 
@@ -150,7 +206,7 @@ final class SizeChange {
   void free(long offset, long rangeEnd) {
     long from = Math.max(offset / PAGE_BYTES * PAGE_BYTES, size());
     long end = (rangeEnd + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
-    for (int each = 0; each < parts.count() && allTakeTurns.getAsBoolean(); each++) {
+    for (int each = 0; each < parts.count() && fences.allTakeTurns(); each++) {
       int part = each;
       if (parts.overlaps(part, from, end)) {
         Consumer<Region> punch = at -> at.allocate(FallocateMode.PUNCH_HOLE, from, end - from);
@@ -184,7 +240,7 @@ final class SizeChange {
             .filter(part -> parts.overlaps(part, size, Long.MAX_VALUE))
             .boxed()
             .toList();
-    if (!allTakeTurns.getAsBoolean()) {
+    if (!fences.allTakeTurns()) {
       inTime(() -> cut(FIRST, size));
       others.stream()
           .filter(part -> parts.size(part) > size)

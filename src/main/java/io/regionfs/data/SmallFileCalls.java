@@ -37,7 +37,10 @@ final class SmallFileCalls implements AutoCloseable {
   private static final int BUFFER_BYTES = 1 << 20;
   private static final int MOST_BUFFERS = 2;
 
-  /** A home keeps staged bytes twice as long. Afterwards, their key may stand for other memory. */
+  /**
+   * A home keeps staged bytes at least twice as long. Afterwards, their key may stand for other
+   * memory.
+   */
   private static final long STAGED_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private static final long REFUSAL_NANOS = TimeUnit.MINUTES.toNanos(1);

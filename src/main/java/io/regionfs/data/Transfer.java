@@ -16,7 +16,6 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.TransferException.Reason;
-import java.time.Duration;
 
 /**
  * One attempt to read or write a region one-sided. It has what this host knows of the region, a
@@ -50,7 +49,8 @@ final class Transfer implements AutoCloseable {
       HomeClient caller,
       RemoteOptions options,
       Workspaces workspaces,
-      RemoteTraffic traffic) {
+      RemoteTraffic traffic,
+      Pace pace) {
     /** The caller closes the transfer at the end of the attempt. */
     @MustBeClosed
     Transfer begin(RemoteRegionState region) {
@@ -66,6 +66,9 @@ final class Transfer implements AutoCloseable {
 
   /** The size of the batch after its last write of data. */
   private int storedTo;
+
+  /** The bytes of data in the batch. */
+  private long batchBytes;
 
   @MustBeClosed
   private Transfer(Source source, RemoteRegionState region) {
@@ -93,6 +96,7 @@ final class Transfer implements AutoCloseable {
   void clear() {
     batch.clear();
     storedTo = 0;
+    batchBytes = 0;
   }
 
   /** Adds a read of the slot to the batch. Afterwards, {@link #slotRead} evaluates it. */
@@ -147,10 +151,10 @@ final class Transfer implements AutoCloseable {
     return Memory.getLong(scratch + OLD_WORD);
   }
 
-  /** Adds a write of local memory to an address at the home. */
-  void write(Local local, long address, int key, int length) {
-    source.traffic().oneSided().written(length);
-    batch.write(local.address(), local.key(), address, key, length);
+  /** As {@link #store}, to an address at the home. */
+  void write(Local local, long address, int key, int length)
+      throws TransferException, InterruptedException {
+    store(ExposureMap.EMPTY.with(new Entry(0, length, address, key, true)), 0, length, local);
   }
 
   /**
@@ -200,9 +204,18 @@ final class Transfer implements AutoCloseable {
     return call(HomeCall.newBuilder().setStat(Ping.getDefaultInstance()), 0).getStat();
   }
 
+  /** Executes the batch, if the operation may still be made ({@link AttemptGuard}). */
   void execute(long bytes) throws TransferException, InterruptedException {
-    Duration deadline = source.options().attemptFor(bytes);
-    region.link().connection().execute(batch, deadline);
+    AttemptGuard.check();
+    Pace pace = source.pace();
+    long start = pace.start();
+    try {
+      region.link().connection().execute(batch, source.options().attemptFor(bytes));
+    } catch (TransferException e) {
+      pace.onFailure(e);
+      throw e;
+    }
+    pace.onDone(start, batchBytes);
   }
 
   /** As {@link #execute}, but does not wait. The caller then calls {@link #await}. */
@@ -296,8 +309,7 @@ final class Transfer implements AutoCloseable {
         holes += start - position;
         position = start;
       } else if (entry != null) {
-        long end = Math.min(to, entry.end());
-        makeRoom(to - from);
+        long end = nextPiece(position, Math.min(to, entry.end()), to - from);
         batch.read(
             local.address + (position - from),
             local.key,
@@ -305,7 +317,7 @@ final class Transfer implements AutoCloseable {
             entry.key(),
             (int) (end - position));
         position = end;
-        index++;
+        index += end == entry.end() ? 1 : 0;
       }
     }
     execute(to - from);
@@ -321,10 +333,10 @@ final class Transfer implements AutoCloseable {
       throws TransferException, InterruptedException {
     source.traffic().oneSided().written(to - from);
     long position = from;
-    for (int index = map.firstEndingAfter(from); position < to; index++) {
+    for (int index = map.firstEndingAfter(from); position < to; ) {
       Entry entry = map.get(index);
-      long end = Math.min(to, entry.end());
-      makeRoom(to - from);
+      long end = nextPiece(position, Math.min(to, entry.end()), to - from);
+      index += end == entry.end() ? 1 : 0;
       long part = local.address + (position - from);
       int length = (int) (end - position);
       if (batch.size() == storedTo) {
@@ -337,11 +349,21 @@ final class Transfer implements AutoCloseable {
     }
   }
 
-  private void makeRoom(long bytes) throws TransferException, InterruptedException {
-    if (batch.size() >= Batch.MAX_OPERATIONS - RESERVED_OPERATIONS) {
+  /**
+   * Makes room in the batch for the first piece of a range. Returns where that piece ends.
+   *
+   * @param bytes of the whole transfer
+   */
+  private long nextPiece(long from, long to, long bytes)
+      throws TransferException, InterruptedException {
+    long end = source.pace().pieceEnd(from, to);
+    if (batch.size() >= Batch.MAX_OPERATIONS - RESERVED_OPERATIONS
+        || source.pace().exceeds(batchBytes, end - from)) {
       execute(bytes);
       clear();
     }
+    batchBytes += end - from;
+    return end;
   }
 
   /** Registered memory of this host. */

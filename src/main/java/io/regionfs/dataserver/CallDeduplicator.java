@@ -1,30 +1,58 @@
 package io.regionfs.dataserver;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the answers to calls that must not be carried out twice. A repeated call gets the answer to
- * the first one. Only successful answers are kept, because a call that failed has changed nothing
- * and may be carried out again. Above a limit, the oldest answers are dropped. A client repeats a
- * call within seconds, so it does not miss them.
+ * Keeps the answers to calls that must not be carried out twice, until their callers say that they
+ * do not wait for them any more. A repeated call gets the answer to the first one. Only successful
+ * answers are kept, because a call that failed has changed nothing and may be carried out again.
+ *
+ * <p>A caller that has ended says nothing. So the one that was heard least recently is forgotten
+ * when there are too many, and {@link #mayHaveMissed} tells which repeated calls that concerns.
  */
 final class CallDeduplicator {
-  private record Id(long client, long sequence) {}
+  /** Of one caller. Only an older release, which acknowledges calls in order, gets that far. */
+  private static final int MOST_ANSWERS = 8192;
 
-  private final int limit;
+  private final int mostCallers;
 
+  /** By their ids, the one that was heard least recently first. */
   @GuardedBy("this")
-  private final Map<Id, CompletableFuture<Reply>> answers = new LinkedHashMap<>();
+  private final Map<Long, Caller> callers = new LinkedHashMap<>(16, 0.75f, true);
 
-  CallDeduplicator(int limit) {
-    this.limit = limit;
+  /** No answer is missing to a call that was sent after this {@link System#nanoTime}. */
+  @GuardedBy("this")
+  private long completeSince = System.nanoTime();
+
+  private static final class Caller {
+    /** By their sequences. */
+    private final TreeMap<Long, CompletableFuture<Reply>> answers = new TreeMap<>();
+
+    private long heardAt;
+
+    void forgetAcknowledged(Request request) {
+      answers.headMap(request.getAcknowledged(), true).clear();
+      if (request.getHome().hasAwaited()) {
+        List<Long> awaited = request.getHome().getAwaited().getSequencesList();
+        answers.headMap(request.getSequence()).keySet().retainAll(awaited);
+      }
+      if (answers.size() > MOST_ANSWERS) {
+        answers.pollFirstEntry();
+      }
+    }
+  }
+
+  CallDeduplicator(int mostCallers) {
+    this.mostCallers = mostCallers;
   }
 
   /**
@@ -33,14 +61,13 @@ final class CallDeduplicator {
    * must not throw, and must not wait for another call of this object.
    */
   Reply once(Request request, Supplier<Reply> work) {
-    Id id = new Id(request.getClientId(), request.getSequence());
     CompletableFuture<Reply> mine = new CompletableFuture<>();
-    @Nullable CompletableFuture<Reply> earlier;
+    Caller caller;
+    CompletableFuture<Reply> earlier;
     synchronized (this) {
-      earlier = answers.putIfAbsent(id, mine);
-      if (answers.size() > limit) {
-        answers.remove(answers.keySet().iterator().next());
-      }
+      caller = heard(request.getClientId());
+      caller.forgetAcknowledged(request);
+      earlier = caller.answers.putIfAbsent(request.getSequence(), mine);
     }
     if (earlier != null) {
       return earlier.join();
@@ -48,10 +75,27 @@ final class CallDeduplicator {
     Reply reply = work.get();
     if (reply.getErrno() != 0) {
       synchronized (this) {
-        answers.remove(id, mine);
+        caller.answers.remove(request.getSequence(), mine);
       }
     }
     mine.complete(reply);
     return reply;
+  }
+
+  @GuardedBy("this")
+  private Caller heard(long id) {
+    Caller caller = callers.computeIfAbsent(id, unused -> new Caller());
+    caller.heardAt = System.nanoTime();
+    if (callers.size() > mostCallers) {
+      Map.Entry<Long, Caller> silent = callers.entrySet().iterator().next();
+      completeSince = silent.getValue().heardAt;
+      callers.remove(silent.getKey());
+    }
+    return caller;
+  }
+
+  /** Whether a call without a known answer may have been carried out all the same. */
+  synchronized boolean mayHaveMissed(HomeCall call) {
+    return call.getUnansweredNanos() > System.nanoTime() - completeSince;
   }
 }

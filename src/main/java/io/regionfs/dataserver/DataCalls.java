@@ -1,5 +1,6 @@
 package io.regionfs.dataserver;
 
+import io.regionfs.data.AppendQuery;
 import io.regionfs.data.Extension;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.PageRuns;
@@ -30,12 +31,12 @@ import io.regionfs.replication.PrimaryReplica;
 import io.regionfs.replication.WriteLeaseHolder;
 import io.regionfs.store.AppendLock;
 import io.regionfs.store.AppendLog;
+import io.regionfs.store.LayoutFence;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.MappedChunk;
 import io.regionfs.store.MemoryBytes;
 import io.regionfs.store.MemorySource;
-import io.regionfs.store.RegionChanges;
 import io.regionfs.store.Staging;
 import io.regionfs.store.Wanted;
 import io.regionfs.verbs.Access;
@@ -72,7 +73,7 @@ final class DataCalls {
   boolean isQuick(HomeCall call) {
     return switch (call.getCallCase()) {
       case STAT -> !call.getMaybeUnwritten();
-      case DESCRIBE -> true;
+      case DESCRIBE, RENEW_TURN -> true;
       case SET_TIMES -> call.getCopy() != 0 || !memory.hasCopies(new InodeId(call.getInode()));
       case ATTACH ->
           !memory.sharesSizesByDevice()
@@ -98,11 +99,11 @@ final class DataCalls {
     if (region == null) {
       return answerUnfenced(call, caller, access);
     }
-    region.layoutFence().enter(call.getLayoutVersion());
+    LayoutFence.Operations entered = region.layoutFence().enter(call.getLayoutVersion());
     try {
       return answerUnfenced(call, caller, access);
     } finally {
-      region.layoutFence().leave();
+      entered.leave();
     }
   }
 
@@ -125,6 +126,10 @@ final class DataCalls {
             region, inode, memory.slotPlace(region, access), swaps, memory.generation());
       }
       case FENCE -> {
+        if (call.getFencesTurns()) {
+          memory.find(inode).layoutFence().ensure(call.getFence());
+          return HomeReplies.DONE;
+        }
         return HomeReplies.fenced(memory.fence(inode, NodeId.NONE, call.getFence()));
       }
       case DROP -> {
@@ -229,18 +234,24 @@ final class DataCalls {
       }
 
       case APPEND -> {
+        requireKnownOutcome(call, region, call.getAppend().getId());
         return append(region, call.getAppend(), logFor(call));
       }
       case FIND_APPEND -> {
         return findAppend(region, call.getFindAppend());
       }
       case RESERVE_APPEND -> {
-        return reserve(region, call.getReserveAppend());
+        return reserve(region, call.getReserveAppend(), call.getFencesTurns());
+      }
+      case RENEW_TURN -> {
+        region.appendTurn().renew(call.getRenewTurn());
+        return HomeReplies.DONE;
       }
       case STAGE -> {
         return HomeReplies.staged(memory.staging().take(call.getStage()));
       }
       case STORE -> {
+        requireKnownOutcome(call, region, call.getStore().getId());
         return store(region, call.getStore(), logFor(call));
       }
       case COPY_FROM -> {
@@ -324,13 +335,20 @@ final class DataCalls {
     return call.getCopy() == 0 ? memory.appends() : AppendLog.NONE;
   }
 
+  /** EIO if an earlier process may have made an append that is repeated, and has left no record. */
+  private void requireKnownOutcome(HomeCall call, LentRegion region, long id) {
+    if (id != 0 && call.getUnansweredNanos() > 0) {
+      long unused =
+          logFor(call).find(region, new AppendQuery(id, call.getUnansweredNanos(), false, false));
+    }
+  }
+
   /** Takes the turn, so that the append is not in progress any more. */
   private Reply findAppend(LentRegion region, FindAppend ask) {
     region.changes().requireHome();
     takeTurn(region);
     try {
-      long offset =
-          memory.appends().find(region, ask.getId(), ask.getAgeNanos(), ask.getLayoutChanged());
+      long offset = memory.appends().find(region, AppendQuery.of(ask));
       return offset < 0 ? HomeReplies.DONE : HomeReplies.append(offset);
     } finally {
       region.appendTurn().leave();
@@ -463,13 +481,15 @@ final class DataCalls {
   /**
    * Reserves a range at the end. The calling host keeps the turn to append. It writes the range
    * one-sided, then commits.
+   *
+   * @param fences whether the caller knows how broken turns are fenced. Other callers get no range,
+   *     and so send their bytes with a call that can be refused
    */
-  private static Reply reserve(LentRegion region, long length) {
+  private static Reply reserve(LentRegion region, long length, boolean fences) {
     takeTurn(region);
     boolean reserved = false;
     try {
-      RegionChanges changes = region.changes();
-      boolean ordered = changes.areOrdered();
+      boolean ordered = !fences || region.changes().areOrdered();
       if (region.slot().isDirect() || (ordered && length != TURN_BYTES)) {
         return HomeReplies.reserved(region, 0, 0); // nothing is to be appended one-sided
       }
@@ -488,6 +508,10 @@ final class DataCalls {
 
   private void commit(LentRegion region, CommitAppend commit) {
     AppendLock.Reservation reserved = region.appendTurn().resume(commit.getToken());
+    if (commit.getLength() == 0) {
+      region.appendTurn().leave(commit.getSettled());
+      return;
+    }
     try {
       long length = commit.getLength();
       if (length < 0 || length > reserved.length()) {
@@ -501,7 +525,7 @@ final class DataCalls {
               commit.getId(),
               end,
               () -> {
-                if (length > 0 && !region.lentSlot().commit(reserved.epoch(), end)) {
+                if (!region.lentSlot().commit(reserved.epoch(), end)) {
                   throw new FsException(
                       Errno.EAGAIN, "a truncation cut the reserved range: append again");
                 }

@@ -52,13 +52,13 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(HomeHandler.class);
   private static final int THREADS = 4;
   private static final int MOST_WAITING = 4096;
-  private static final int ANSWERS_KEPT = 8192;
+  private static final int MOST_CALLERS = 16_384;
 
   private final DataCalls calls;
   private final ReplicationCalls replicationCalls;
   private final AdminCalls adminCalls;
   private final @Nullable Replicator replicator;
-  private final CallDeduplicator answered = new CallDeduplicator(ANSWERS_KEPT);
+  private final CallDeduplicator answered = new CallDeduplicator(MOST_CALLERS);
   private final Map<HomeCall.CallCase, LongAdder> counts = new EnumMap<>(HomeCall.CallCase.class);
 
   /** Null: this host keeps no cached replicas. */
@@ -188,6 +188,9 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           COPY_FROM,
           COPY_FROM_HOME,
           PULL,
+          TRUNCATE,
+          ALLOCATE,
+          FENCE,
           CHANGE_WORD,
           RECALL_WRITE_LEASE ->
           responder.reply(answered.once(request, () -> answer(request, responder)));
@@ -236,6 +239,11 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     try {
       Access access = CallerAccess.of(request, responder);
       checkAccess(call, access);
+      if (call.hasChangeWord() && answered.mayHaveMissed(call)) {
+        throw new FsException(
+            Errno.ECONNRESET,
+            "the home was restarted during an atomic operation, which may have taken effect or not");
+      }
       catchUp(call);
       if (AdminCalls.answers(call)) {
         return adminCalls.answer(call);

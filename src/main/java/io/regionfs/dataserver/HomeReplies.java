@@ -183,7 +183,12 @@ final class HomeReplies {
     return reply(
         HomeReply.newBuilder()
             .setAppend(
-                AppendReply.newBuilder().setOffset(offset).setToken(token).setRegion(region.id())));
+                AppendReply.newBuilder()
+                    .setOffset(offset)
+                    .setToken(token)
+                    .setRegion(region.id())
+                    .setBroken(region.appendTurn().isBroken())
+                    .setLeastLayout(region.slot().leastLayout())));
   }
 
   static Reply stored(long offset, long sizeWord) {

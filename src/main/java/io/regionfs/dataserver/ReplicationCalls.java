@@ -28,6 +28,7 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
           REPLACE_LOST,
           HAND_OVER,
           PULL,
+          EARLIER_APPENDS,
           JOURNAL ->
           true;
       default -> false;
@@ -57,6 +58,13 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
       case RENUMBER_COPY ->
           memory.heldCopies().renumber(inode, call.getCopy(), call.getRenumberCopy());
       case PULL -> replication.get().incoming().pull(inode, call.getCopy(), call.getPull());
+      case EARLIER_APPENDS ->
+          memory
+              .heldCopies()
+              .find(inode, call.getCopy())
+              .changes()
+              .appends()
+              .take(call.getEarlierAppends());
       case DROP_COPY -> memory.heldCopies().drop(inode, call.getCopy());
       case FIND_MISSING -> {
         return findMissing(call);

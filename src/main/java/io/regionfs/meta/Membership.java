@@ -43,6 +43,9 @@ import org.slf4j.LoggerFactory;
 public final class Membership implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
 
+  /** A home closes a connection over which nothing has arrived for this long, at the latest. */
+  private static final long LAST_ARRIVAL_MILLIS = 8500;
+
   /** The lease survives four lost renewals. */
   private static final int RENEWALS_PER_LEASE = 5;
 
@@ -318,11 +321,12 @@ public final class Membership implements AutoCloseable {
   }
 
   /**
-   * Whether the service cannot have given this node's locks to others. As {@link #isLeaseHeld}, but
-   * also while the service has not answered for some seconds.
+   * Whether a write that is sent now arrives before the service can give this node's locks to
+   * others, or never.
    */
   public boolean areLocksHeld() {
-    long most = TimeUnit.MILLISECONDS.toNanos(joined.getLeaseMillis()) * 9 / 10;
+    long millis = Math.max(joined.getLeaseMillis() - LAST_ARRIVAL_MILLIS, 2 * periodMillis());
+    long most = TimeUnit.MILLISECONDS.toNanos(millis);
     return !replaced && System.nanoTime() - renewedAt < most;
   }
 

@@ -1,6 +1,5 @@
 package io.regionfs.model;
 
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,8 +64,8 @@ public interface RequestProgress {
     return null;
   }
 
-  /** An append is about to begin. Returns its id. */
+  /** An append is about to begin. Returns its id; 0: the caller chooses one. */
   default long appending(long layoutVersion) {
-    return ThreadLocalRandom.current().nextLong();
+    return 0;
   }
 }

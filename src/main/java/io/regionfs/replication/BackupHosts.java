@@ -9,11 +9,14 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.CopyAdopted;
+import io.regionfs.proto.EarlierAppends;
 import io.regionfs.proto.Exposure;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Pull;
+import io.regionfs.store.AppendLog;
+import io.regionfs.store.LentRegion;
 import io.regionfs.store.MemoryBytes;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
@@ -25,6 +28,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /** What the backups of all regions of this host share: the way to other hosts, and buffers. */
 final class BackupHosts implements AutoCloseable {
@@ -34,6 +38,7 @@ final class BackupHosts implements AutoCloseable {
 
   private final RemoteRegions others;
   private final FileHomes homes;
+  private final Supplier<AppendLog> appends;
   private final ExecutorService drops =
       Executors.newSingleThreadExecutor(DaemonThreads.named("copy-drop"));
 
@@ -48,7 +53,8 @@ final class BackupHosts implements AutoCloseable {
   private final IdleBuffers buffers;
 
   @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
-  BackupHosts(RemoteRegions others, FileHomes homes) {
+  BackupHosts(RemoteRegions others, FileHomes homes, Supplier<AppendLog> appends) {
+    this.appends = appends;
     this.others = others;
     this.homes = homes;
     this.buffers = new IdleBuffers(() -> others.newBuffer(BUFFER_BYTES), MOST_IDLE_BUFFERS);
@@ -111,9 +117,22 @@ final class BackupHosts implements AutoCloseable {
   /** Has a backup read a range of this host's memory. Returns false if it cannot. */
   boolean pull(InodeId inode, Backup backup, Exposure range) {
     Pull.Builder pull = Pull.newBuilder().setPrimary(homes.self().value()).setRange(range);
-    HomeCall.Builder call = HomeCall.newBuilder().setInode(inode.value()).setCopy(backup.number());
+    return tryCall(inode, backup, HomeCall.newBuilder().setPull(pull));
+  }
+
+  /** Tells a backup of the appends whose senders may not have got their answers. */
+  void passOnAppends(InodeId inode, LentRegion region, Backup backup) {
+    EarlierAppends earlier = appends.get().forBackup(region);
+    if (!earlier.equals(EarlierAppends.getDefaultInstance())) {
+      boolean unused = tryCall(inode, backup, HomeCall.newBuilder().setEarlierAppends(earlier));
+    }
+  }
+
+  /** Makes a call that a backup of an older release does not know. */
+  private boolean tryCall(InodeId inode, Backup backup, HomeCall.Builder call) {
     try {
-      var unused = others.ask(backup.host(), call.setPull(pull).build());
+      var unused =
+          others.ask(backup.host(), call.setInode(inode.value()).setCopy(backup.number()).build());
       return true;
     } catch (FsException e) {
       if (e.errno() != Errno.EOPNOTSUPP) {

@@ -5,7 +5,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
-import io.regionfs.store.KnownAppends;
 import io.regionfs.store.LentRegion;
 import java.util.List;
 import java.util.Queue;
@@ -73,8 +72,7 @@ final class InheritedBackups {
     long size = region.slot().size();
     BackupHosts.Adopted adopted = hosts.adopt(inode, host, size, stripeBytes);
     Backup backup = adopted.backup();
-    KnownAppends appends = region.changes().appends();
-    adopted.state().getAppendsList().forEach(one -> appends.add(one.getId(), one.getOffset()));
+    region.changes().appends().addMissing(adopted.state().getAppendsList());
     boolean usable = false;
     try {
       if (equal) {

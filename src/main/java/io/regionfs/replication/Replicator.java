@@ -98,7 +98,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
       LentMemory memory, RemoteRegions others, FileHomes homes, @Nullable HeldJournals journals) {
     this.incoming = new IncomingReplicas(memory, this, homes, journals);
     this.memory = memory;
-    this.hosts = new BackupHosts(others, homes);
+    this.hosts = new BackupHosts(others, homes, memory::appends);
     this.failover = new Failover(memory, this, hosts, fanOut);
     this.migrations = new Migrations(memory, this, homes);
     this.inventory = new Inventory(memory, this, hosts);

@@ -1,27 +1,38 @@
 package io.regionfs.restart;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.AppendIds;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.restart.RecordTable.Header;
 import io.regionfs.restart.RecordTable.Kind;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The last append of each lane ({@link AppendIds}) to the regions of this home. So an append is
- * made once, whether its sender or this home is restarted before the answer. The callers have the
- * region's turn to append. Safe for use by many threads.
+ * made once, whether its sender or this home is restarted before the answer, or this home is killed
+ * and mounted again. The callers have the region's turn to append. Safe for use by many threads.
  */
 public final class AppendRecords {
+  private static final Logger LOG = LoggerFactory.getLogger(AppendRecords.class);
+
   /** The offset of an append that was not made. */
   public static final long NOT_MADE = -1;
 
@@ -34,6 +45,9 @@ public final class AppendRecords {
   private static final int STATE = 2;
   private static final int OFFSET = 3;
   private static final int END = 4;
+
+  /** When it began, by {@link System#nanoTime}. */
+  private static final int TIME = 5;
 
   /** In progress at the size {@link #OFFSET}. It moves the size to {@link #END} in one step. */
   private static final long BEGUN = 0;
@@ -64,6 +78,62 @@ public final class AppendRecords {
   AppendRecords(RecordTable table) {
     this.table = table;
     table.all(Kind.APPEND).forEach(slot -> lanes.put(AppendIds.laneOf(table.get(slot, ID)), slot));
+  }
+
+  /**
+   * Opens the records that earlier mounts have left in a file, or makes the file.
+   *
+   * @param mount has the records of older releases, and the new ones if there is no room for a file
+   */
+  static RecordTable tableIn(Path file, RecordTable mount) {
+    try {
+      if (Files.exists(file)) {
+        return RecordTable.open(file);
+      }
+    } catch (IOException e) {
+      LOG.warn("Appends that an earlier process has not answered fail: {}", e.getMessage());
+    }
+    RecordTable table = RecordTable.inMemory();
+    table.set(Header.CREATED, mount.get(Header.CREATED));
+    for (int slot : mount.all(Kind.APPEND)) {
+      long[] fields = new long[TIME + 1];
+      Arrays.setAll(fields, field -> field == TIME ? System.nanoTime() : mount.get(slot, field));
+      int unused = table.add(Kind.APPEND, fields);
+    }
+    try {
+      table.keepIn(file);
+    } catch (IOException e) {
+      LOG.warn("If this node is killed, appends that it has not answered fail: {}", e.getMessage());
+      table.close();
+      return mount;
+    }
+    mount.all(Kind.APPEND).forEach(mount::remove);
+    return table;
+  }
+
+  /**
+   * An append, and where its bytes are.
+   *
+   * @param offset negative if it is not known whether the append was made
+   * @param nanos when this host heard of it, by {@link System#nanoTime}
+   */
+  public record Made(long id, long offset, long nanos) {
+    public boolean isUnknown() {
+      return offset < 0;
+    }
+  }
+
+  /** The appends to one region that were made, or may have been. */
+  public synchronized List<Made> of(InodeId inode) {
+    List<Made> found = new ArrayList<>();
+    for (int slot : lanes.values()) {
+      long state = table.get(slot, INODE) == inode.value() ? table.get(slot, STATE) : BEGUN;
+      if (state == MADE || state == UNKNOWN) {
+        long offset = state == MADE ? table.get(slot, OFFSET) : -1;
+        found.add(new Made(table.get(slot, ID), offset, table.get(slot, TIME)));
+      }
+    }
+    return found;
   }
 
   /**
@@ -139,11 +209,20 @@ public final class AppendRecords {
     }
     remove(AppendIds.laneOf(id));
     if (lanes.size() >= MOST_LANES) {
-      remove(lanes.keySet().iterator().next());
+      Map.Entry<Long, Integer> oldest = lanes.entrySet().iterator().next();
+      table.set(Header.CREATED, table.get(oldest.getValue(), TIME));
+      remove(oldest.getKey());
     }
     lanes.put(
         AppendIds.laneOf(id),
-        table.add(Kind.APPEND, id, inode.value(), BEGUN, size, direct ? ANY_END : end));
+        table.add(
+            Kind.APPEND,
+            id,
+            inode.value(),
+            BEGUN,
+            size,
+            direct ? ANY_END : end,
+            System.nanoTime()));
   }
 
   @GuardedBy("this")

@@ -17,6 +17,7 @@ public final class MountRecords implements AutoCloseable {
   public static final long VERSION = RecordTable.VERSION;
 
   private static final String FILE = "mount";
+  private static final String APPENDS = "appends";
   private static final int RESENDS = 1;
   private static final int DROPS_NAMES = 2;
   private static final int SPINS = 4;
@@ -33,7 +34,8 @@ public final class MountRecords implements AutoCloseable {
   private final HandleRecords handles;
   private final LockRecords locks;
   private final RequestRecords requests;
-  private final AppendRecords appends;
+  private volatile RecordTable appendTable;
+  private volatile AppendRecords appends;
 
   /**
    * The connection to the kernel. There is no second INIT, so later processes find its outcome
@@ -57,6 +59,7 @@ public final class MountRecords implements AutoCloseable {
     this.handles = new HandleRecords(table);
     this.locks = new LockRecords(table);
     this.requests = new RequestRecords(table);
+    this.appendTable = table;
     this.appends = new AppendRecords(table);
   }
 
@@ -114,7 +117,21 @@ public final class MountRecords implements AutoCloseable {
     table.keepIn(file(directory));
   }
 
-  /** Removes the files of this package. Then no other process can take over. */
+  /**
+   * From now on the records of appends outlive this mount, as the lent memory does. Called before
+   * {@link #appends}.
+   */
+  public void keepAppendsIn(Path directory) {
+    appendTable = AppendRecords.tableIn(directory.resolve(APPENDS), table);
+    appends = new AppendRecords(appendTable);
+  }
+
+  /** To be called when the lent memory is deleted. */
+  public static void discardAppends(Path directory) throws IOException {
+    Files.deleteIfExists(directory.resolve(APPENDS));
+  }
+
+  /** Removes the files of the mount. Then no other process can take over. */
   public static void discard(Path directory) throws IOException {
     Files.deleteIfExists(file(directory));
     TwinFile.discard(directory);
@@ -230,6 +247,7 @@ public final class MountRecords implements AutoCloseable {
 
   @Override
   public void close() {
+    appendTable.close();
     table.close();
   }
 }

@@ -66,7 +66,7 @@ final class RecordTable implements AutoCloseable {
     VERSION(1),
     /** How many records had no room. Nobody can take over while there are any. */
     MISSING(2),
-    /** When the first process made the table, by {@link System#nanoTime}. */
+    /** Since when the table has all appends, by {@link System#nanoTime}. */
     CREATED(3),
     DEVICE_MAJOR(4),
     DEVICE_MINOR(5),

@@ -1,5 +1,6 @@
 package io.regionfs.restart;
 
+import io.regionfs.model.AppendIds;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RequestProgress;
@@ -40,7 +41,7 @@ public final class RequestRecords {
   private static final long APPENDING = 5;
 
   private final RecordTable table;
-  private final AppendIds appendIds = new AppendIds();
+  private final AppendIds appendIds = AppendIds.ofMount();
 
   /** The slots that earlier processes have left, by the kernel's number of the request. */
   private final Map<Long, Integer> inherited = new ConcurrentHashMap<>();

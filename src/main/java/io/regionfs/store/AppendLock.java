@@ -7,9 +7,13 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The turn to append to a region. One thread of this host has it for the time of its copy, or one
- * other host that has reserved a range. A host loses the turn after five seconds, because it may
- * have died. Writes that are not appends do not wait for the turn, and may move the end meanwhile.
+ * The turn to append to a region. One thread of this host has it, or one other host that changes
+ * the size of a file of several parts. Others may take the turn from a host that has not renewed it
+ * for five seconds. Writes that are not appends do not wait for the turn, and may move the end
+ * meanwhile.
+ *
+ * <p>A turn is <em>broken</em> if it ends while its operations may still be on their way to the
+ * file's parts. Later holders hear that until one of them has fenced these operations off.
  */
 public final class AppendLock {
   private static final long HELD_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -37,6 +41,9 @@ public final class AppendLock {
   @GuardedBy("this")
   private long takenAtNanos;
 
+  @GuardedBy("this")
+  private boolean broken;
+
   /**
    * Waits for the turn.
    *
@@ -59,6 +66,7 @@ public final class AppendLock {
     if (taken && !expired) {
       return false;
     }
+    broken |= expired;
     taken = true;
     token = 0;
     return true;
@@ -68,6 +76,25 @@ public final class AppendLock {
     taken = false;
     token = 0;
     notifyAll();
+  }
+
+  /**
+   * Ends a turn that has not ended by a commit.
+   *
+   * @param settled whether no operation of this turn or an earlier one can take effect any more
+   */
+  public synchronized void leave(boolean settled) {
+    broken = !settled;
+    leave();
+  }
+
+  /** Another process has had the region, and may have given the turn to somebody. */
+  synchronized void inherit() {
+    broken = true;
+  }
+
+  public synchronized boolean isBroken() {
+    return broken;
   }
 
   /** Gives the turn that the caller has just taken to another host, as a reservation. */
@@ -85,10 +112,20 @@ public final class AppendLock {
    * @throws FsException EAGAIN if that host has lost the turn
    */
   public synchronized Reservation resume(long holder) {
+    renew(holder);
+    token = 0;
+    return reserved;
+  }
+
+  /**
+   * Lets a host keep the turn for another five seconds.
+   *
+   * @throws FsException EAGAIN if it has lost the turn
+   */
+  public synchronized void renew(long holder) {
     if (token == 0 || token != holder) {
       throw new FsException(Errno.EAGAIN, "the reserved range was given up: append again");
     }
-    token = 0;
-    return reserved;
+    takenAtNanos = System.nanoTime();
   }
 }

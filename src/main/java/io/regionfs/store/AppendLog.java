@@ -1,7 +1,10 @@
 package io.regionfs.store;
 
+import io.regionfs.data.AppendQuery;
 import io.regionfs.model.InodeId;
+import io.regionfs.proto.EarlierAppends;
 import io.regionfs.restart.AppendRecords;
+import java.util.List;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -55,20 +58,37 @@ public final class AppendLog {
   }
 
   /** As {@link io.regionfs.data.Region#findAppend}. */
-  public long find(LentRegion region, long id, long ageNanos, boolean layoutChanged) {
+  public long find(LentRegion region, AppendQuery query) {
+    long id = query.id();
     InodeId inode = region.slot().inode();
     Long replicated = region.changes().appends().find(id);
     long offset =
         replicated != null
             ? replicated
             : records == null ? AppendRecords.NOT_MADE : records.find(id, inode);
-    if (offset == AppendRecords.NOT_MADE
-        && ageNanos > 0
-        && (records == null
-            || !records.reachBack(ageNanos)
-            || (layoutChanged && region.ageNanos() < ageNanos))) {
+    if (offset == AppendRecords.NOT_MADE && query.ageNanos() > 0 && !wouldKnow(region, query)) {
       throw AppendRecords.unknown(inode);
     }
     return offset;
+  }
+
+  private boolean wouldKnow(LentRegion region, AppendQuery query) {
+    long age = query.ageNanos();
+    if (records == null ? query.inherited() : !records.reachBack(age)) {
+      return false;
+    }
+    // A former home of an older release has passed on nothing, and nobody has noticed that.
+    return !query.elsewhere()
+        || (query.inherited()
+            ? region.ageNanos() >= age
+            : region.changes().appends().reachBack(age));
+  }
+
+  /** What a new backup of the region has to know. No append is made meanwhile. */
+  public EarlierAppends forBackup(LentRegion region) {
+    return region
+        .changes()
+        .appends()
+        .forBackup(records == null ? List.of() : records.of(region.slot().inode()));
   }
 }

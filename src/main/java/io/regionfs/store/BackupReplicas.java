@@ -138,7 +138,7 @@ public final class BackupReplicas {
 
   /** Takes over the copy of a former process. */
   void recover(RegionSlot slot) {
-    recover(slot, new KnownAppends(), null);
+    recover(slot, KnownAppends.fromNowOn(), null);
   }
 
   private void recover(RegionSlot slot, KnownAppends appends, @Nullable RegionShape former) {
@@ -252,6 +252,7 @@ public final class BackupReplicas {
       slot.setWantsCopies(true); // there is no written range
       seen.region.role().become(Role.UNDECIDED);
       LentRegion region = new LentRegion(inode, slot, context, clock, appends);
+      region.appendTurn().inherit();
       recoverMemory(region, inode);
       region.shape().succeed(seen.region.shape());
       publish.accept(region);

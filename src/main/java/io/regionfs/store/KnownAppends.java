@@ -1,55 +1,142 @@
 package io.regionfs.store;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.AppendIds;
+import io.regionfs.proto.EarlierAppends;
 import io.regionfs.proto.KnownAppend;
+import io.regionfs.restart.AppendRecords.Made;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last appends to a region with copies, and where their bytes are. A host that has replaced the
- * home recognises an append that the former home carried out without saying so.
+ * The last append of each lane ({@link AppendIds}) to a region that has or is a backup, and where
+ * its bytes are. A host that has replaced the home recognises an append that the former home
+ * carried out without saying so. If appends may be missing, this class knows since when none is.
  */
 public final class KnownAppends {
-  private static final int MOST = 256;
+  /** So many fit a message. */
+  private static final int MOST_LANES = 1024;
 
-  /** Empty unless the region has had copies, or has been one. */
-  private @Nullable Map<Long, Long> offsets;
+  /** By lane, the oldest first. Null unless the region has had backups, or has been one. */
+  @GuardedBy("this")
+  private @Nullable Map<Long, Made> lanes;
+
+  /** Appends may be missing that began before this {@link System#nanoTime}. Null: none is. */
+  @GuardedBy("this")
+  private @Nullable Long completeSince;
+
+  /** For a region that an earlier process has had. */
+  static KnownAppends fromNowOn() {
+    KnownAppends known = new KnownAppends();
+    known.missUntil(System.nanoTime());
+    return known;
+  }
 
   public synchronized @Nullable Long find(long id) {
-    return offsets == null ? null : offsets.get(id);
+    Made last = lanes == null ? null : lanes.get(AppendIds.laneOf(id));
+    return last == null || last.id() != id ? null : last.offset();
+  }
+
+  /** Whether an append would be known that began so many nanoseconds ago. */
+  synchronized boolean reachBack(long nanos) {
+    return completeSince == null || System.nanoTime() - completeSince >= nanos;
+  }
+
+  private synchronized void missUntil(long nanos) {
+    if (completeSince == null || nanos - completeSince > 0) {
+      completeSince = nanos;
+    }
   }
 
   /** Forgets those that a file of this size does not have, and returns the others. */
   public synchronized List<KnownAppend> keepBelow(long size) {
-    if (offsets == null) {
-      return List.of();
+    if (lanes != null) {
+      lanes.values().removeIf(made -> made.offset() >= size);
     }
-    offsets.values().removeIf(offset -> offset >= size);
-    return offsets.entrySet().stream()
-        .map(one -> KnownAppend.newBuilder().setId(one.getKey()).setOffset(one.getValue()).build())
-        .toList();
+    return all().stream().map(KnownAppends::message).toList();
+  }
+
+  private synchronized List<Made> all() {
+    return lanes == null ? List.of() : List.copyOf(lanes.values());
+  }
+
+  private static KnownAppend message(Made made) {
+    return KnownAppend.newBuilder().setId(made.id()).setOffset(made.offset()).build();
   }
 
   public synchronized boolean isEmpty() {
-    return offsets == null;
+    return lanes == null;
   }
 
   /**
    * @param id 0: the append has none
    */
-  public synchronized void add(long id, long offset) {
-    if (id == 0) {
-      return;
+  public void add(long id, long offset) {
+    if (id != 0) {
+      add(new Made(id, offset, System.nanoTime()));
     }
-    Map<Long, Long> known = offsets;
-    if (known == null) {
-      known = new LinkedHashMap<>();
-      offsets = known;
+  }
+
+  private synchronized void add(Made made) {
+    Map<Long, Made> known = lanes == null ? new LinkedHashMap<>() : lanes;
+    lanes = known;
+    known.remove(AppendIds.laneOf(made.id()));
+    known.put(AppendIds.laneOf(made.id()), made);
+    if (known.size() > MOST_LANES) {
+      Made oldest = known.values().iterator().next();
+      known.remove(AppendIds.laneOf(oldest.id()));
+      missUntil(oldest.nanos());
     }
-    known.put(id, offset);
-    if (known.size() > MOST) {
-      known.remove(known.keySet().iterator().next());
+  }
+
+  /** Adds what a backup knows. A lane that is known here has nothing newer there. */
+  public synchronized void addMissing(List<KnownAppend> appends) {
+    for (KnownAppend one : appends) {
+      if (lanes == null || !lanes.containsKey(AppendIds.laneOf(one.getId()))) {
+        add(one.getId(), one.getOffset());
+      }
     }
+  }
+
+  /**
+   * What a new backup has to know.
+   *
+   * @param recorded what this host has appended to the region, also while that had no backups
+   */
+  synchronized EarlierAppends forBackup(List<Made> recorded) {
+    KnownAppends both = new KnownAppends();
+    if (completeSince != null) {
+      both.missUntil(completeSince);
+    }
+    for (Made made :
+        Stream.concat(all().stream(), recorded.stream())
+            .sorted(Comparator.comparingLong(Made::nanos))
+            .toList()) {
+      if (made.isUnknown()) {
+        both.missUntil(made.nanos());
+      } else {
+        both.add(made);
+      }
+    }
+    return both.message();
+  }
+
+  private synchronized EarlierAppends message() {
+    return EarlierAppends.newBuilder()
+        .addAllAppends(all().stream().map(KnownAppends::message).toList())
+        .setCompleteNanos(
+            completeSince == null ? 0 : Math.max(1, System.nanoTime() - completeSince))
+        .build();
+  }
+
+  /** Takes the result of {@link #forBackup}. No append is made meanwhile. */
+  public synchronized void take(EarlierAppends primarys) {
+    long nanos = primarys.getCompleteNanos();
+    completeSince = nanos == 0 ? null : System.nanoTime() - nanos;
+    primarys.getAppendsList().forEach(one -> add(one.getId(), one.getOffset()));
   }
 }

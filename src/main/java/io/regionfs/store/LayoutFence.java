@@ -1,16 +1,25 @@
 package io.regionfs.store;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NotPrimaryException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Keeps hosts away from a region that know an older layout of its file. Before a file gets a
- * further part, its regions are fenced: under the old layout, the new part's bytes would look like
- * a hole here. The least version is in the slot, where one-sided readers see it too.
+ * Keeps hosts away from a region that know an older layout of its file. The least version is in the
+ * slot, where one-sided readers see it too. Regions are fenced in two cases:
+ *
+ * <ul>
+ *   <li>Before a file gets a further part. Under the old layout, the new part's bytes would look
+ *       like a hole here.
+ *   <li>After a {@linkplain AppendLock broken turn}, whose holder may still write.
+ * </ul>
  */
 public final class LayoutFence {
   private static final long DRAIN_NANOS = TimeUnit.SECONDS.toNanos(3);
@@ -18,29 +27,49 @@ public final class LayoutFence {
 
   private final LentRegion region;
 
-  /** Operations between {@link #enter} and {@link #leave}. */
-  private final AtomicInteger running = new AtomicInteger();
+  /** Counts the operations between {@link #enter} and their end that began after the last fence. */
+  private volatile Operations running = new Operations();
 
-  LayoutFence(LentRegion region) {
-    this.region = region;
-  }
+  /** Those that began earlier, and may not have ended. */
+  @GuardedBy("this")
+  private final List<Operations> earlier = new ArrayList<>();
 
-  /**
-   * Begins an operation of a caller that knows this version. The caller then calls {@link #leave}.
-   *
-   * @throws NotPrimaryException if the version is too old
-   */
-  public void enter(long version) {
-    running.incrementAndGet();
-    long least = region.slot().leastLayout();
-    if (version < least) {
-      leave();
-      throw new NotPrimaryException(region.lentSlot().inode(), least);
+  /** Nobody reads or changes the region under an older version. */
+  private final AtomicLong inForce;
+
+  /** Operations that are in progress. */
+  public static final class Operations {
+    private final AtomicInteger count = new AtomicInteger();
+
+    /** One of them has ended. */
+    public void leave() {
+      count.decrementAndGet();
     }
   }
 
-  public void leave() {
-    running.decrementAndGet();
+  LayoutFence(LentRegion region) {
+    this.region = region;
+    this.inForce = new AtomicLong(region.slot().leastLayout());
+  }
+
+  /**
+   * Begins an operation of a caller that knows this version. The caller then leaves the result.
+   *
+   * @throws NotPrimaryException if the version is too old
+   */
+  public Operations enter(long version) {
+    Operations entered = running;
+    entered.count.incrementAndGet();
+    if (!entered.equals(running)) { // a fence may have found them ended already
+      entered.leave();
+      return enter(version);
+    }
+    long least = region.slot().leastLayout();
+    if (version < least) {
+      entered.leave();
+      throw new NotPrimaryException(region.lentSlot().inode(), least);
+    }
+    return entered;
   }
 
   /**
@@ -54,12 +83,34 @@ public final class LayoutFence {
     if (!region.slot().raiseLeastLayout(version)) {
       throw new FsException(Errno.ESTALE, "another host is changing the file's layout");
     }
+    enforce(version);
+  }
+
+  /** As {@link #raise}, for a version that the layout has reached. Any caller may repeat it. */
+  public void ensure(long version) {
+    if (inForce.get() < version) {
+      requireNotPassedThrough();
+      boolean unused = region.slot().raiseLeastLayout(version);
+      enforce(version);
+    }
+  }
+
+  private synchronized List<Operations> beginCounting() {
+    earlier.removeIf(operations -> operations.count.get() == 0);
+    earlier.add(running);
+    running = new Operations();
+    return List.copyOf(earlier);
+  }
+
+  private void enforce(long version) {
     long start = System.nanoTime();
-    while (running.get() > 0) {
-      if (System.nanoTime() - start > DRAIN_NANOS || Thread.currentThread().isInterrupted()) {
-        throw new FsException(Errno.EBUSY, "an operation on the file does not end");
+    for (Operations operations : beginCounting()) {
+      while (operations.count.get() > 0) {
+        if (System.nanoTime() - start > DRAIN_NANOS || Thread.currentThread().isInterrupted()) {
+          throw new FsException(Errno.EBUSY, "an operation on the file does not end");
+        }
+        LockSupport.parkNanos(PAUSE_NANOS);
       }
-      LockSupport.parkNanos(PAUSE_NANOS);
     }
     ChangeOrder order = region.changes().order();
     if (order != null) {
@@ -68,6 +119,7 @@ public final class LayoutFence {
     requireNotPassedThrough();
     region.withdraw();
     region.fence();
+    inForce.accumulateAndGet(version, Math::max);
   }
 
   private void requireNotPassedThrough() {

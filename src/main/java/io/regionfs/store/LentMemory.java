@@ -216,7 +216,8 @@ public final class LentMemory implements Regions {
         held.recover(slot);
         continue;
       }
-      LentRegion region = new LentRegion(inode, slot, host, clock);
+      LentRegion region = new LentRegion(inode, slot, host, clock, KnownAppends.fromNowOn());
+      region.appendTurn().inherit();
       if (hasFile && region.recover()) {
         stillUsed.add(inode);
       }

@@ -50,7 +50,7 @@ public final class LentRegion {
   private final PassthroughTracker kernelUse;
   private final RegionRole role;
   private final RegionChanges changes;
-  private final LayoutFence layoutFence = new LayoutFence(this);
+  private final LayoutFence layoutFence;
   private final RegionReaders readers = new RegionReaders();
 
   public LentRegion(InodeId inode, RegionSlot slot, RegionContext host, InstantSource clock) {
@@ -69,6 +69,7 @@ public final class LentRegion {
     this.changes = new RegionChanges(this, appends, slot.state() == Slot.IS_COPY);
     this.inode = inode;
     this.slot = slot;
+    this.layoutFence = new LayoutFence(this);
     this.host = host;
     this.memory = new RegionMemory(inode, slot, host);
     this.lock = new RegionLock(inode, memory, Role.foundIn(slot.state()));

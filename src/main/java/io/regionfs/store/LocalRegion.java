@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.data.AppendQuery;
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.ByteCounts;
 import io.regionfs.data.DeferredTurn;
@@ -66,20 +67,20 @@ public final class LocalRegion implements Region {
   }
 
   private <T extends @Nullable Object> T fenced(Supplier<T> operation) {
-    region.layoutFence().enter(layoutVersion);
+    LayoutFence.Operations entered = region.layoutFence().enter(layoutVersion);
     try {
       return operation.get();
     } finally {
-      region.layoutFence().leave();
+      entered.leave();
     }
   }
 
   private void runFenced(Runnable operation) {
-    region.layoutFence().enter(layoutVersion);
+    LayoutFence.Operations entered = region.layoutFence().enter(layoutVersion);
     try {
       operation.run();
     } finally {
-      region.layoutFence().leave();
+      entered.leave();
     }
   }
 
@@ -178,9 +179,9 @@ public final class LocalRegion implements Region {
   }
 
   @Override
-  public long findAppend(long id, long ageNanos, boolean layoutChanged) {
+  public long findAppend(AppendQuery query) {
     region.changes().requireHome();
-    return fenced(() -> appends.find(region, id, ageNanos, layoutChanged));
+    return fenced(() -> appends.find(region, query));
   }
 
   @Override
@@ -231,21 +232,32 @@ public final class LocalRegion implements Region {
   }
 
   @Override
+  public void refuseLayoutsBefore(long version) {
+    region.layoutFence().ensure(version);
+  }
+
+  @Override
   public Turn takeTurn(long most) {
     region.appendTurn().enter();
     try {
       int epoch = region.slot().epoch();
       long size = stat().size();
-      return region.changes().areOrdered() ? new OrderedTurn(size) : new LocalTurn(epoch, size);
+      return region.changes().areOrdered()
+          ? new OrderedTurn(start(size))
+          : new LocalTurn(epoch, start(size));
     } catch (RuntimeException e) {
       region.appendTurn().leave();
       throw e;
     }
   }
 
+  private Turn.Start start(long size) {
+    return new Turn.Start(size, region.appendTurn().isBroken(), region.slot().leastLayout());
+  }
+
   private final class OrderedTurn extends DeferredTurn {
-    OrderedTurn(long size) {
-      super(size);
+    OrderedTurn(Start start) {
+      super(start);
     }
 
     @Override
@@ -262,23 +274,23 @@ public final class LocalRegion implements Region {
     }
 
     @Override
-    public void close() {
-      region.appendTurn().leave();
+    public void end(boolean settled) {
+      region.appendTurn().leave(settled);
     }
   }
 
   private final class LocalTurn implements Turn {
     private final int epoch;
-    private final long size;
+    private final Start start;
 
-    LocalTurn(int epoch, long size) {
+    LocalTurn(int epoch, Start start) {
       this.epoch = epoch;
-      this.size = size;
+      this.start = start;
     }
 
     @Override
-    public long size() {
-      return size;
+    public Start start() {
+      return start;
     }
 
     @Override
@@ -302,8 +314,8 @@ public final class LocalRegion implements Region {
     }
 
     @Override
-    public void close() {
-      region.appendTurn().leave();
+    public void end(boolean settled) {
+      region.appendTurn().leave(settled);
     }
   }
 

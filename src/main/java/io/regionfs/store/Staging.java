@@ -22,8 +22,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Memory for bytes on their way: other hosts put into it what this host is to write for them, or
  * read small files from it. It does not count against the budget, but is limited to 64 MiB. A host
- * that does not use its memory within ten seconds loses it. That memory is deregistered and not
- * reused, because bytes may still be on their way to it. Safe for use by many threads.
+ * that does not use its memory within a minute loses it, or within ten seconds if others need it.
+ * That memory is deregistered and not reused, because bytes may still be on their way to it. Safe
+ * for use by many threads.
  */
 public final class Staging implements AutoCloseable {
   /** Most bytes for one write. */
@@ -33,6 +34,9 @@ public final class Staging implements AutoCloseable {
   private static final long COMMON_BYTES = 1L << 20;
   private static final int MOST_IDLE = 4;
   private static final long HELD_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  /** While others find room. A transfer over a slow link takes long. */
+  private static final long LONG_HELD_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   /** Memory that another host has taken, and the token by which that host names it. */
   public record Stage(long token, RegisteredMemory memory, long sinceNanos) {
@@ -81,8 +85,8 @@ public final class Staging implements AutoCloseable {
     if (length <= 0 || length > MAX_BYTES) {
       throw new FsException(Errno.EINVAL, "no " + length + " bytes can be staged");
     }
-    dropExpired(System.nanoTime());
     long size = Math.max(length, COMMON_BYTES);
+    dropExpired(System.nanoTime(), size);
     @Nullable RegisteredMemory memory = reserve(size);
     if (memory == null) {
       memory = register(size);
@@ -172,13 +176,14 @@ public final class Staging implements AutoCloseable {
     free(stage.memory());
   }
 
-  private void dropExpired(long now) {
+  private void dropExpired(long now, long wantedBytes) {
     List<Stage> expired = new ArrayList<>();
     synchronized (this) {
+      long heldNanos = bytes + wantedBytes > MOST_BYTES ? HELD_NANOS : LONG_HELD_NANOS;
       held.values()
           .removeIf(
               stage -> {
-                boolean late = now - stage.sinceNanos() > HELD_NANOS;
+                boolean late = now - stage.sinceNanos() > heldNanos;
                 return late && expired.add(stage);
               });
     }

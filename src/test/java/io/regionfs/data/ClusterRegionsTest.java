@@ -110,10 +110,16 @@ final class ClusterRegionsTest {
     LayoutRegion region = new LayoutRegion(INODE, Layout.plain(HOME), refusing, regions);
     Runnable lost =
         () -> {
-          throw new FsException(Errno.ENOLCK, "others have got the lock");
+          if (writes.get() > 0) {
+            throw new FsException(Errno.ENOLCK, "others have got the lock");
+          }
         };
     assertThatThrownBy(() -> AttemptGuard.run(lost, () -> region.truncate(0)))
         .hasMessageContaining("others have got the lock");
     assertThat(writes).hasValue(1);
+
+    assertThatThrownBy(() -> AttemptGuard.run(lost, () -> region.truncate(0)))
+        .hasMessageContaining("others have got the lock");
+    assertThat(writes).as("a write that begins later").hasValue(1);
   }
 }

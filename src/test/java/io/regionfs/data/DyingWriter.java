@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  */
 final class DyingWriter {
   private static final Set<String> NO_STEPS =
-      Set.of("close", "size", "sizeWordSeen", "hasMemory", "writesInPiecesOf");
+      Set.of("close", "end", "start", "renew", "sizeWordSeen", "hasMemory", "writesInPiecesOf");
 
   private final AtomicInteger left = new AtomicInteger(Integer.MAX_VALUE);
 

@@ -29,6 +29,7 @@ import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.replication.FileHomes;
 import io.regionfs.replication.Replicator;
+import io.regionfs.restart.MountRecords;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
@@ -53,6 +54,7 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -102,12 +104,23 @@ final class MovingHomes implements AutoCloseable {
     }
   }
 
+  private volatile @Nullable Path recordDirectory;
+
+  /** Restarts all homes. From now on, their records of appends outlive them. */
+  void keepRecordsIn(Path directory) throws IOException {
+    recordDirectory = directory;
+    for (NodeId id : homes.keySet()) {
+      restart(id);
+    }
+  }
+
   /** A home with its programs. */
   private final class Home {
     private final NodeId id;
     private final Path directory;
     private final HoldableFabric fabric;
     private LentMemory memory;
+    private MountRecords records;
     private RemoteRegions remote;
 
     private HomeHandler handler;
@@ -136,6 +149,12 @@ final class MovingHomes implements AutoCloseable {
               fabric,
               listener.address(),
               remote::newBuffer);
+      records = MountRecords.inMemory();
+      Path kept = recordDirectory;
+      if (kept != null) {
+        records.keepAppendsIn(Files.createDirectories(kept.resolve(id.toString())));
+      }
+      memory.recordAppendsIn(records.appends());
       FileHomes service = new Service(id);
       copies = new RemoteRegions(metadata(), fabric, transport, COPY_OPTIONS);
       keeper = new Replicator(memory, copies, service);
@@ -154,6 +173,7 @@ final class MovingHomes implements AutoCloseable {
 
       keeper.close();
       memory.close();
+      records.close();
       copies.close();
       remote.close();
     }
@@ -403,7 +423,12 @@ final class MovingHomes implements AutoCloseable {
 
   /** The regions as a third host sees them; the caller closes it. */
   RemoteRegions remote(Fabric fabric) {
-    return new RemoteRegions(metadata(), fabric, transport, RemoteOptions.defaults());
+    return remote(fabric, UnaryOperator.identity());
+  }
+
+  /** The same, with something between the host and its calls. */
+  RemoteRegions remote(Fabric fabric, UnaryOperator<RpcTransport> around) {
+    return new RemoteRegions(metadata(), fabric, around.apply(transport), RemoteOptions.defaults());
   }
 
   Regions following(Regions regions) {
@@ -564,8 +589,12 @@ final class MovingHomes implements AutoCloseable {
    * result is told to release it.
    */
   HoldableFabric hold(NodeId from, NodeId to) {
-    home(from).fabric.hold(home(to).listener.address());
+    home(from).fabric.hold(dataAddress(to));
     return home(from).fabric;
+  }
+
+  InetSocketAddress dataAddress(NodeId id) {
+    return home(id).listener.address();
   }
 
   /** Ends a home, and does something before other hosts notice that. */

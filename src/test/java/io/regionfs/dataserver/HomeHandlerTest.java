@@ -184,7 +184,7 @@ class HomeHandlerTest {
     client.refuses(Errno.EFBIG, HomeCallSender.exposing(5, 10, Long.MAX_VALUE, true));
     client.refuses(Errno.ENOSPC, HomeCallSender.exposing(5, 0, 17 * MIB, true));
     client.refuses(Errno.ENXIO, to(5).setSeek(Seek.newBuilder()));
-    client.refuses(Errno.EINVAL, to(5).setReserveAppend(-1));
+    client.refuses(Errno.EINVAL, reserve(-1));
     client.refuses(Errno.EOPNOTSUPP, to(5));
     client.refuses(
         Errno.EOPNOTSUPP, to(5).setAllocate(Allocate.newBuilder().setOffset(0).setLength(1)));
@@ -211,11 +211,11 @@ class HomeHandlerTest {
     client.ask(HomeCallSender.attach(5, true));
     Region local = host.open(5);
     host.write(local, 0, pattern(100, 1));
-    AppendReply reserved = client.ask(to(5).setReserveAppend(50_000)).getAppend();
+    AppendReply reserved = client.ask(reserve(50_000)).getAppend();
     assertThat(reserved.getOffset()).isEqualTo(100);
     HomeCallSender other = new HomeCallSender(handler, 2);
     other.refuses(Errno.EAGAIN, HomeCallSender.append(5, new byte[10]));
-    other.refuses(Errno.EAGAIN, to(5).setReserveAppend(10));
+    other.refuses(Errno.EAGAIN, reserve(10));
     host.write(local, 200, pattern(100, 2));
     CompletableFuture<Long> waiting =
         CompletableFuture.supplyAsync(() -> local.append(host.buffer, 0, 10));
@@ -228,13 +228,13 @@ class HomeHandlerTest {
   @Test
   void aReservationMayBeGivenBackOrCutOff() throws Exception {
     client.ask(HomeCallSender.attach(5, true));
-    AppendReply reserved = client.ask(to(5).setReserveAppend(1000)).getAppend();
+    AppendReply reserved = client.ask(reserve(1000)).getAppend();
     client.refuses(Errno.EINVAL, to(5).setCommitAppend(commit(reserved, 1001)));
-    reserved = client.ask(to(5).setReserveAppend(1000)).getAppend();
+    reserved = client.ask(reserve(1000)).getAppend();
     client.ask(to(5).setCommitAppend(commit(reserved, 0)));
     assertThat(size(5)).isZero();
     client.ask(HomeCallSender.append(5, new byte[100]));
-    reserved = client.ask(to(5).setReserveAppend(1000)).getAppend();
+    reserved = client.ask(reserve(1000)).getAppend();
     client.ask(to(5).setTruncate(Truncate.newBuilder().setSize(0)));
     client.refuses(Errno.EAGAIN, to(5).setCommitAppend(commit(reserved, 1000)));
     assertThat(size(5)).isZero();
@@ -243,7 +243,7 @@ class HomeHandlerTest {
   @Test
   void aHolderThatDiesLosesItsReservation() throws Exception {
     client.ask(HomeCallSender.attach(5, true));
-    AppendReply lost = client.ask(to(5).setReserveAppend(1000)).getAppend();
+    AppendReply lost = client.ask(reserve(1000)).getAppend();
     assertThat(host.open(5).append(host.buffer, 0, 10)).isZero();
     client.refuses(Errno.EAGAIN, to(5).setCommitAppend(commit(lost, 1000)));
     assertThat(size(5)).isEqualTo(10);
@@ -252,11 +252,34 @@ class HomeHandlerTest {
   @Test
   void aWaitingAppendCanBeInterrupted() throws Exception {
     client.ask(HomeCallSender.attach(5, true));
-    client.ask(to(5).setReserveAppend(1000));
+    client.ask(reserve(1000));
     Thread.currentThread().interrupt();
     assertThatThrownBy(() -> host.open(5).append(host.buffer, 0, 10))
         .hasMessageContaining("EINTR:");
     assertThat(host.memory.stat(new InodeId(5), LentMemoryFixture.HOME).size()).isZero();
+  }
+
+  @Test
+  void anOlderReleaseGetsNoRangeThatItCouldWriteLate() throws Exception {
+    client.ask(HomeCallSender.attach(5, true));
+    assertThat(client.ask(to(5).setReserveAppend(50_000)).getAppend().getToken()).isZero();
+  }
+
+  @Test
+  void aTurnIsBrokenUntilOneIsSettled() throws Exception {
+    client.ask(HomeCallSender.attach(5, true));
+    for (boolean settled : new boolean[] {false, true}) {
+      AppendReply turn = client.ask(reserve(10)).getAppend();
+      assertThat(turn.getBroken()).isEqualTo(settled);
+      client.ask(to(5).setRenewTurn(turn.getToken()));
+      client.ask(to(5).setCommitAppend(commit(turn, 0).toBuilder().setSettled(settled)));
+      client.refuses(Errno.EAGAIN, to(5).setRenewTurn(turn.getToken()));
+    }
+    assertThat(client.ask(reserve(10)).getAppend().getBroken()).isFalse();
+  }
+
+  private static HomeCall.Builder reserve(long length) {
+    return to(5).setReserveAppend(length).setFencesTurns(true);
   }
 
   private static CommitAppend commit(AppendReply reserved, long length) {

@@ -14,6 +14,7 @@ import io.regionfs.proto.ChangeWord;
 import io.regionfs.proto.CheckAllowances;
 import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.CopyFrom;
+import io.regionfs.proto.EarlierAppends;
 import io.regionfs.proto.Exposure;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
@@ -115,6 +116,8 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setSetTimes(SetTimes.getDefaultInstance()),
             HomeCallSender.append(1, pattern(10, 1)),
             HomeCallSender.to(1).setReserveAppend(10),
+            HomeCallSender.to(1).setRenewTurn(1),
+            HomeCallSender.to(1).setEarlierAppends(EarlierAppends.getDefaultInstance()),
             HomeCallSender.to(1).setCommitAppend(CommitAppend.getDefaultInstance()),
             HomeCallSender.to(1).setDrop(Ping.getDefaultInstance()),
             HomeCallSender.to(1).setTrim(Ping.getDefaultInstance()),

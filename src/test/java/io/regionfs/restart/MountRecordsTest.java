@@ -3,6 +3,7 @@ package io.regionfs.restart;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.model.AppendIds;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.LockRanges;
 import io.regionfs.model.RequestProgress;
@@ -103,7 +104,7 @@ class MountRecordsTest {
 
   @Test
   void theSizeDecidesAnAppendUnlessTheKernelAppendsToo() throws IOException {
-    AppendIds ids = new AppendIds();
+    AppendIds ids = AppendIds.ofMount();
     long made = ids.take();
     long notMade = ids.take();
     long direct = ids.take();

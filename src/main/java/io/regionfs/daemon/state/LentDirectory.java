@@ -220,6 +220,7 @@ public final class LentDirectory implements AutoCloseable {
   public static List<Path> remove(Path base) throws IOException {
     MemoryDirectory.deleteOthers(base, "");
     MountRecords.discard(base);
+    MountRecords.discardAppends(base);
     if (KnownFiles.deleteIfEmpty(base)) {
       return List.of();
     }

@@ -1,7 +1,6 @@
-package io.regionfs.restart;
+package io.regionfs.model;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.model.NodeId;
 import java.util.BitSet;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -14,11 +13,13 @@ import java.util.concurrent.ThreadLocalRandom;
  * | mark: 6 bits | node: 18 | lane: 11 | counter: 29 |
  * </pre>
  *
- * <p>Older nodes and programs without a mount use random ids, of which few have the mark.
+ * <p>An id with the next counter acknowledges the one before. Older releases also use random ids,
+ * of which few have the mark.
  */
-final class AppendIds {
+public final class AppendIds {
   private static final int COUNTER_BITS = 29;
   private static final int LANE_BITS = 11;
+  private static final int LANES = 1 << LANE_BITS;
   private static final int NODE_BITS = 18;
   private static final long MARK = 0b101101;
 
@@ -32,7 +33,24 @@ final class AppendIds {
   @GuardedBy("this")
   private long node;
 
-  synchronized void node(NodeId id) {
+  private final int firstLane;
+
+  private AppendIds(int firstLane) {
+    this.firstLane = firstLane;
+  }
+
+  /** For the kernel's requests, which the next process of the node may have to repeat. */
+  public static AppendIds ofMount() {
+    return new AppendIds(0);
+  }
+
+  /** For all other appends of a process. */
+  public static AppendIds ofProcess() {
+    return new AppendIds(LANES / 2);
+  }
+
+  /** The ids name this node from now on. */
+  public synchronized void node(NodeId id) {
     node = low(id.value(), NODE_BITS);
   }
 
@@ -40,29 +58,34 @@ final class AppendIds {
     return number & ((1L << bits) - 1);
   }
 
-  /** {@link #giveBack} must follow. A mount has fewer threads than there are lanes. */
-  synchronized long take() {
-    int lane = lanes.nextClearBit(0);
+  /** {@link #giveBack} must follow. If no lane is free, the id has none. */
+  public synchronized long take() {
+    int lane = lanes.nextClearBit(firstLane);
+    if (lane >= firstLane + LANES / 2) {
+      return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE); // never has the mark
+    }
     lanes.set(lane);
     long high = ((MARK << NODE_BITS | node) << LANE_BITS) | low(lane, LANE_BITS);
     return high << COUNTER_BITS | low(++counter, COUNTER_BITS);
   }
 
-  synchronized void giveBack(long id) {
-    lanes.clear((int) low(laneOf(id), LANE_BITS));
+  public synchronized void giveBack(long id) {
+    if (hasLane(id)) {
+      lanes.clear((int) low(laneOf(id), LANE_BITS));
+    }
   }
 
   /** An earlier process has used this id, and it may be used again. */
-  synchronized void reserve(long id) {
+  public synchronized void reserve(long id) {
     lanes.set((int) low(laneOf(id), LANE_BITS));
   }
 
-  static boolean hasLane(long id) {
+  public static boolean hasLane(long id) {
     return id >>> (COUNTER_BITS + LANE_BITS + NODE_BITS) == MARK;
   }
 
-  /** A number for the lane that no other node uses. */
-  static long laneOf(long id) {
-    return id >>> COUNTER_BITS;
+  /** A number for the lane that no other node uses. An id without a lane is its own. */
+  public static long laneOf(long id) {
+    return hasLane(id) ? id >>> COUNTER_BITS : id;
   }
 }
