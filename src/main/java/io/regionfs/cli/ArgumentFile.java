@@ -60,9 +60,13 @@ final class ArgumentFile {
       } else if (depth == MOST_NESTED) {
         throw new IllegalArgumentException(argument + " includes itself: remove that line");
       } else {
-        expand(read(Path.of(argument.substring(1))), isOver, expanded, depth + 1);
+        expand(read(file(argument)), isOver, expanded, depth + 1);
       }
     }
+  }
+
+  private static Path file(String argument) {
+    return UserInput.path(argument.equals("@") ? "." : argument.substring(1));
   }
 
   /** A directory may be called {@code @types}. */
@@ -72,7 +76,7 @@ final class ArgumentFile {
 
   /** A misspelled file must not become a mount point. */
   private static boolean namesFile(String argument) {
-    Path file = Path.of(argument.substring(1));
+    Path file = file(argument);
     return file.isAbsolute()
         || argument.endsWith(".conf")
         || (Files.exists(file) && !Files.isDirectory(file));

@@ -63,7 +63,7 @@ final class BenchCommand implements Callable<Integer> {
       paramLabel = "N",
       description = "The time limit for each of the eight steps. Default: ${DEFAULT-VALUE}.",
       defaultValue = "7")
-  private int seconds = 7;
+  private String time = "7";
 
   @Option(names = "--json", description = "Print one JSON object.")
   private boolean json;
@@ -76,9 +76,7 @@ final class BenchCommand implements Callable<Integer> {
     if (threads < 1 || threads > MOST_THREADS) {
       throw wrong("--threads needs a number from 1 to " + MOST_THREADS);
     }
-    if (seconds < 1) {
-      throw wrong("--seconds needs a number from 1");
-    }
+    int seconds = seconds();
     List<DirectoryBenchmark.Result> results = new ArrayList<>();
     try {
       long free = Files.getFileStore(directory).getUsableSpace();
@@ -147,5 +145,18 @@ final class BenchCommand implements Callable<Integer> {
     one.put("medianMicros", result.medianMicros());
     one.put("percentile99Micros", result.slowMicros());
     return one;
+  }
+
+  private int seconds() {
+    long seconds;
+    try {
+      seconds = UserInput.seconds("--seconds", time);
+    } catch (IllegalArgumentException e) {
+      throw wrong(String.valueOf(e.getMessage()));
+    }
+    if (seconds < 1 || seconds > Integer.MAX_VALUE) {
+      throw wrong("--seconds needs a number from 1");
+    }
+    return (int) seconds;
   }
 }

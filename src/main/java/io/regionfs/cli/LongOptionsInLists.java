@@ -17,7 +17,7 @@ import picocli.CommandLine.Model.OptionSpec;
  */
 final class LongOptionsInLists implements IParameterPreprocessor {
   /** These are options of the lists, too, where the last one counts. */
-  private static final Set<String> IN_BOTH = Set.of("lifetime", "squash");
+  private static final Set<String> IN_BOTH = Set.of("lifetime", "squash", "read-only-host");
 
   @Override
   @SuppressWarnings("JdkObsolete") // picocli's signature
@@ -32,14 +32,20 @@ final class LongOptionsInLists implements IParameterPreprocessor {
       (isLongOption(word, command) ? found : rest).add(word);
     }
     for (String word : found) {
-      arguments.push("--" + word.replace("\"", ""));
+      String name = name(word);
+      arguments.push("--" + name + word.substring(name.length()).replace("\"", ""));
     }
     arguments.push(String.join(",", rest));
     return false; // picocli goes on with what is left of the list
   }
 
+  /** Mount options usually have underscores, where long options have hyphens. */
+  private static String name(String word) {
+    return word.split("=", 2)[0].replace('_', '-');
+  }
+
   private static boolean isLongOption(String word, CommandSpec command) {
-    String name = word.split("=", 2)[0];
+    String name = name(word);
     OptionSpec option = command.findOption("--" + name);
     return option != null && !option.hidden() && !option.usageHelp() && !IN_BOTH.contains(name);
   }

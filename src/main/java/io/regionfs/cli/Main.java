@@ -14,6 +14,7 @@ import io.regionfs.posix.ShellWords;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -197,11 +198,20 @@ public final class Main implements Runnable {
         .setExpandAtFiles(false)
         .registerConverter(boolean.class, Main::truth)
         .registerConverter(Boolean.class, Main::truth)
+        .registerConverter(Path.class, Main::path)
         .setCaseInsensitiveEnumValuesAllowed(true)
         .setUsageHelpAutoWidth(true)
         .setExecutionStrategy(new Forwarding())
         .setParameterExceptionHandler((e, arguments) -> wrongUsage(e))
         .setExecutionExceptionHandler((e, command, result) -> failed(e, command));
+  }
+
+  private static Path path(String text) {
+    try {
+      return UserInput.path(text);
+    } catch (IllegalArgumentException e) {
+      throw new TypeConversionException(e.getMessage());
+    }
   }
 
   /** The value of a switch, as in {@code --encrypt=yes}. */

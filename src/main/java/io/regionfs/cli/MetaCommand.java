@@ -15,6 +15,7 @@ import java.io.PrintWriter;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -103,7 +104,7 @@ final class MetaCommand implements Callable<Integer> {
           "Elect a new leader after this many milliseconds without a heartbeat. Default:"
               + " ${DEFAULT-VALUE}.",
       defaultValue = "1000")
-  private long electionMillis;
+  private String electionTimeout = "";
 
   @Option(
       names = "--release-after",
@@ -228,7 +229,7 @@ final class MetaCommand implements Callable<Integer> {
           joins,
           address,
           state,
-          Duration.ofMillis(electionMillis),
+          UserInput.time("--election-timeout", electionTimeout, ChronoUnit.MILLIS),
           Duration.ofSeconds(UserInput.seconds("--release-after", releaseAfter)),
           leaseReads,
           !withoutFsync,

@@ -309,7 +309,7 @@ final class MountCommand implements Callable<Integer> {
           mountPoint,
           replicas,
           listen == null ? null : Addresses.listen(listen),
-          memory == null ? 0 : UserInput.size(memory, () -> Capacities.memory(Path.of("/"))),
+          memory == null ? 0 : UserInput.memory(memory, () -> Capacities.memory(Path.of("/"))),
           memoryDirectory.toAbsolutePath().normalize(),
           hugePages,
           stateDirectory == null

@@ -83,7 +83,7 @@ final class SecretOption {
     if (given == null && variable(VARIABLE).isEmpty()) {
       return null;
     }
-    Path chosen = given == null ? Path.of(variable(VARIABLE)) : given;
+    Path chosen = given == null ? UserInput.path(variable(VARIABLE)) : given;
     return chosen.toAbsolutePath().normalize();
   }
 

@@ -7,12 +7,14 @@ import io.regionfs.admin.Json;
 import io.regionfs.cli.up.RemoteCluster;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.model.UserInput;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.temporal.ChronoUnit;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -155,12 +157,7 @@ final class TopCommand implements Callable<Integer> {
    * @throws IllegalArgumentException with a message for the user
    */
   static double seconds(String text) {
-    double seconds;
-    try {
-      seconds = Double.parseDouble(text.strip());
-    } catch (NumberFormatException e) {
-      throw new IllegalArgumentException("'" + text + "' is no number of seconds", e);
-    }
+    double seconds = UserInput.time("the value", text, ChronoUnit.SECONDS).toMillis() / 1000.0;
     if (!(seconds >= LEAST_SECONDS && seconds <= MOST_SECONDS)) {
       throw new IllegalArgumentException("'" + text + "' is not between 0.1 and 3600 seconds");
     }

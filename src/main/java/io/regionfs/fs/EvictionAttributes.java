@@ -10,6 +10,8 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.TimeToLive;
 import io.regionfs.model.UserInput;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.Optional;
 
 /**
@@ -70,7 +72,13 @@ final class EvictionAttributes {
   }
 
   private static String timeToLive(String text) {
-    return TimeToLive.parse(text)
+    Duration time;
+    try {
+      time = UserInput.time("the value", text, ChronoUnit.SECONDS);
+    } catch (IllegalArgumentException e) {
+      throw AttributeRefusal.of(Metadata.TTL, Errno.EINVAL, String.valueOf(e.getMessage()));
+    }
+    return TimeToLive.ofSeconds(time.toSeconds())
         .orElseThrow(
             () ->
                 AttributeRefusal.of(

@@ -2,8 +2,10 @@ package io.regionfs.fs;
 
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Seal;
+import io.regionfs.model.UserInput;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
 
@@ -35,11 +37,20 @@ final class SealAttribute {
     return (stored.equals(SEALED) ? SEALED : PENDING).getBytes(StandardCharsets.UTF_8);
   }
 
-  /** Accepts both values that {@link #get} returns, so that a copy can get its original's. */
+  /**
+   * Takes a switch, and both values that {@link #get} returns, so that a copy can get its
+   * original's.
+   */
   void set(InodeId inode, byte[] value) {
-    String text = new String(value, StandardCharsets.UTF_8).strip();
-    if (!text.equals(SEALED) && !text.equals(PENDING)) {
-      throw AttributeRefusal.of(Metadata.SEALED, Errno.EINVAL, "it can only be set to 1");
+    String text = new String(value, StandardCharsets.UTF_8);
+    boolean seals =
+        UserInput.is(text, PENDING)
+            || UserInput.truth(text)
+                .orElseThrow(
+                    () -> AttributeRefusal.of(Metadata.SEALED, Errno.EINVAL, "it can be 1 or 0"));
+    if (!seals) {
+      removeIfSet(inode);
+      return;
     }
     closes.flush();
     if (!metadata.attributes(inode).isSealed()) {
@@ -50,6 +61,16 @@ final class SealAttribute {
 
   void remove(InodeId inode) {
     metadata.removeXattr(inode, NAME);
+  }
+
+  private void removeIfSet(InodeId inode) {
+    try {
+      remove(inode);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENODATA) {
+        throw e;
+      }
+    }
   }
 
   /** Waits for a close that may be on its way, and that would seal the file. */

@@ -2,6 +2,11 @@ package io.regionfs.model;
 
 import java.math.BigDecimal;
 import java.math.RoundingMode;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
@@ -19,12 +24,18 @@ import java.util.regex.Pattern;
  * <p>A wrong value is an {@link IllegalArgumentException} whose message says what is right.
  */
 public final class UserInput {
+  private static final String NUMBER = "(\\d+(?:\\.\\d+)?|\\.\\d+)";
   private static final Pattern SIZE =
-      Pattern.compile("(\\d+(?:\\.\\d+)?)[\\s\\h]*([KMGTP]?)(?:I?B)?", Pattern.CASE_INSENSITIVE);
-  private static final Pattern PERCENT = Pattern.compile("(\\d+(?:\\.\\d+)?)\\h*%");
+      Pattern.compile(NUMBER + "[\\s\\h]*(?:([KMGTP])I?B?|I?B|BYTES?)?", Pattern.CASE_INSENSITIVE);
+  private static final Pattern PERCENT = Pattern.compile(NUMBER + "\\h*%");
   private static final String UNITS = "KMGTP";
-  private static final Pattern SECONDS =
-      Pattern.compile("([+-]?\\d{1,18})\\h*s?", Pattern.CASE_INSENSITIVE);
+
+  /** A smaller amount of memory without a unit is taken for one whose unit was forgotten. */
+  public static final long LEAST_PLAIN_MEMORY = 1 << 20;
+
+  /** What files from other systems leave around a path. Nobody means it as part of a name. */
+  private static final Pattern FOREIGN_ENDS = Pattern.compile("^\\x{feff}|(\\r\\n?|\\x00)+\\z");
+
   private static final char BYTE_ORDER_MARK = 0xfeff;
 
   private UserInput() {}
@@ -55,15 +66,15 @@ public final class UserInput {
     return strip(text).equalsIgnoreCase(keyword);
   }
 
-  /** Bytes, at least 1, from 4096, 512M or 1.5 GiB. Units are powers of 1024. */
+  /** Bytes, at least 1, from 4096, 512M, 32Mi or 1.5 GiB. Units are powers of 1024. */
   public static long size(String text) {
     Matcher matcher = SIZE.matcher(strip(text));
     if (!matcher.matches()) {
       throw new IllegalArgumentException(
           "'" + text + "' is not a size: write bytes, or a number with K, M, G, T or P (512M, 4G)");
     }
-    String unit = matcher.group(2).toUpperCase(Locale.ROOT);
-    int power = unit.isEmpty() ? 0 : UNITS.indexOf(unit) + 1;
+    String unit = matcher.group(2);
+    int power = unit == null ? 0 : UNITS.indexOf(unit.toUpperCase(Locale.ROOT)) + 1;
     BigDecimal bytes =
         new BigDecimal(matcher.group(1)).multiply(BigDecimal.valueOf(1L << (10 * power)));
     BigDecimal whole = bytes.setScale(0, RoundingMode.DOWN);
@@ -102,6 +113,28 @@ public final class UserInput {
     return bytes;
   }
 
+  /**
+   * As {@link #size(String, LongSupplier)}, for memory to lend. Slurm and Docker users write 64 for
+   * 64M, so a small number needs a unit.
+   */
+  public static long memory(String text, LongSupplier whole) {
+    long bytes = size(text, whole);
+    String number = strip(text);
+    if (bytes < LEAST_PLAIN_MEMORY && number.matches(NUMBER)) {
+      throw new IllegalArgumentException(
+          "'"
+              + text
+              + "' would be "
+              + Sizes.format(bytes)
+              + " of memory: add a unit, as in "
+              + number
+              + "M or "
+              + number
+              + "G");
+    }
+    return bytes;
+  }
+
   /** True for yes, true, on and 1; false for no, false, off and 0; empty for anything else. */
   public static Optional<Boolean> truth(String text) {
     return switch (strip(text).toLowerCase(Locale.ROOT)) {
@@ -121,13 +154,59 @@ public final class UserInput {
             () -> new IllegalArgumentException(setting + " must be yes or no, not '" + text + "'"));
   }
 
-  /** From 30 or 30s. The caller checks the range. */
-  public static long seconds(String setting, String text) {
-    Matcher matcher = SECONDS.matcher(strip(text));
-    if (!matcher.matches()) {
-      throw new IllegalArgumentException(setting + " '" + text + "' is not a number of seconds");
+  /**
+   * A length of time, such as 90s, 1h30m or 7 days. The caller checks the range.
+   *
+   * @param plain the unit of a number that has none
+   */
+  public static Duration time(String setting, String text, ChronoUnit plain) {
+    try {
+      return TimeText.parse(strip(text), plain);
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(setting + " '" + text + "' " + e.getMessage(), e);
     }
-    return Long.parseLong(matcher.group(1));
+  }
+
+  /** As {@link #time}, for a setting in whole seconds. */
+  public static long seconds(String setting, String text) {
+    Duration time = time(setting, text, ChronoUnit.SECONDS);
+    if (!time.equals(Duration.ofSeconds(time.toSeconds()))) {
+      throw new IllegalArgumentException(
+          setting + " '" + text + "' is not a whole number of seconds");
+    }
+    return time.toSeconds();
+  }
+
+  /**
+   * A path. A leading ~ is the home directory, also where no shell has expanded it. A name that
+   * exists is always taken as it is, so blanks around it count if only then it names a file.
+   */
+  public static Path path(String text) {
+    String home = System.getenv("HOME");
+    return path(text, home == null || home.isEmpty() ? System.getProperty("user.home") : home);
+  }
+
+  static Path path(String text, String home) {
+    if (text.isEmpty()) {
+      throw new IllegalArgumentException("the path is empty: write . for the working directory");
+    }
+    String stripped = strip(text);
+    if (stripped.equals(text)
+        || stripped.isEmpty()
+        || (text.indexOf(0) < 0 && mayExist(Path.of(text)))) {
+      return inHome(text, home);
+    }
+    Path plain = inHome(stripped, home);
+    return mayExist(plain) ? plain : inHome(FOREIGN_ENDS.matcher(text).replaceAll(""), home);
+  }
+
+  private static Path inHome(String text, String home) {
+    boolean meansHome = (text.equals("~") || text.startsWith("~/")) && !mayExist(Path.of("~"));
+    return meansHome ? Path.of(home, text.substring(1)) : Path.of(text);
+  }
+
+  private static boolean mayExist(Path path) {
+    return !Files.notExists(path, LinkOption.NOFOLLOW_LINKS);
   }
 
   /** On how many hosts a file is to be, from 1 to {@link Copies#MOST}. */

@@ -4,8 +4,8 @@ import io.regionfs.client.Addresses;
 import io.regionfs.client.ClientOptions;
 import io.regionfs.model.UserInput;
 import io.regionfs.verbs.disni.FabricRequest;
-import java.nio.file.Path;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -59,7 +59,7 @@ final class JoinSettings {
     return new ClientOptions(
         Addresses.services(address.services(), LOG::warn),
         text(NAME, null),
-        secret == null ? null : Path.of(secret),
+        secret == null ? null : UserInput.path(secret),
         FabricRequest.auto().encrypted(encrypts),
         isSet(READ_ONLY, null),
         timeout());
@@ -85,6 +85,6 @@ final class JoinSettings {
       return duration;
     }
     String text = text(TIMEOUT, null);
-    return text == null ? USUAL_TIMEOUT : Duration.ofSeconds(UserInput.seconds(TIMEOUT, text));
+    return text == null ? USUAL_TIMEOUT : UserInput.time(TIMEOUT, text, ChronoUnit.SECONDS);
   }
 }

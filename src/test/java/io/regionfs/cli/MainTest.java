@@ -62,7 +62,12 @@ class MainTest {
   void aCommandsLongOptionsMayStandInFstab() {
     // The name is what is wrong with the line, so it has been understood as --name.
     for (String options :
-        new String[] {"ro,name=a b", "name=a b,memory=1G", "memory=1G, name=a b"}) {
+        new String[] {
+          "ro,name=a b",
+          "name=a b,memory=1G",
+          "memory=1G, name=a b",
+          "memory=1Gi,state_dir=/x,allow-other,name=a b"
+        }) {
       err.getBuffer().setLength(0);
       assertThat(run("mount.regionfs", "none", directory.toString(), "-o", options)).isEqualTo(2);
       assertThat(err.toString()).contains("'a b' is not a name");

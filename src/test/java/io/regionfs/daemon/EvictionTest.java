@@ -349,6 +349,7 @@ class EvictionTest {
     assertFails(Errno.EINVAL, () -> set(cache, "evict", "fifo"));
     assertFails(Errno.EINVAL, () -> set(cache, "ttl", "-2h"));
     assertFails(Errno.EINVAL, () -> set(cache, "ttl", "0.1s"));
+    assertFails(Errno.EINVAL, () -> set(cache, "ttl", "1M"));
     assertFails(Errno.EINVAL, () -> set(cache, "pinned", "perhaps"));
     assertFails(Errno.EPERM, () -> set(write(alpha, cache).inode, "ttl", "2h"));
     InodeId shared = directory(InodeId.ROOT, "shared");

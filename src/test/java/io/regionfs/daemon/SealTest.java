@@ -70,6 +70,19 @@ class SealTest {
   }
 
   @Test
+  void theAttributeIsASwitchThatCannotBeTurnedOffAgain() {
+    ModelFile file = hosts.create(one, InodeId.ROOT, 100);
+    file.close(one);
+    set(one, file.inode, "sealed", "false");
+    file.use(one, O_RDWR, open -> {});
+
+    set(one, file.inode, "sealed", "True\n");
+
+    assertSealed(file, one, other);
+    assertFails(Errno.EPERM, () -> set(one, file.inode, "sealed", "off"));
+  }
+
+  @Test
   void aFileThatIsWrittenIsSealedAtItsLastClose() {
     ModelFile file = hosts.create(one, InodeId.ROOT, 100);
     file.descriptors.put(other, other.files().open(file.inode, O_RDWR, CALLER));
@@ -125,6 +138,6 @@ class SealTest {
 
   @Test
   void onlyOneIsAValue() {
-    assertFails(Errno.EINVAL, () -> set(one, InodeId.ROOT, "sealed", "0"));
+    assertFails(Errno.EINVAL, () -> set(one, InodeId.ROOT, "sealed", "maybe"));
   }
 }

@@ -3,8 +3,13 @@ package io.regionfs.model;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class UserInputTest {
   @Test
@@ -13,6 +18,9 @@ class UserInputTest {
     assertThat(UserInput.size("512M")).isEqualTo(512L << 20);
     assertThat(UserInput.size("4g")).isEqualTo(4L << 30);
     assertThat(UserInput.size("1.5 GiB")).isEqualTo(3L << 29);
+    assertThat(UserInput.size("32Mi")).isEqualTo(32L << 20);
+    assertThat(UserInput.size(".5Gi")).isEqualTo(512L << 20);
+    assertThat(UserInput.size("100 bytes")).isEqualTo(100);
     assertThat(UserInput.size("1T")).isEqualTo(1L << 40);
     assertThat(UserInput.size("7P")).isEqualTo(7L << 50);
   }
@@ -63,5 +71,65 @@ class UserInputTest {
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("'" + text + "'");
     }
+  }
+
+  @Test
+  void littleMemoryNeedsAUnit() {
+    assertThatThrownBy(() -> UserInput.memory("64", () -> 0))
+        .hasMessageContainingAll("64 B", "64M");
+    assertThatThrownBy(() -> UserInput.memory("64000", () -> 0)).hasMessageContaining("add a unit");
+    assertThat(UserInput.memory("64K", () -> 0)).isEqualTo(64 << 10);
+    assertThat(UserInput.memory("1048576", () -> 0)).isEqualTo(1 << 20);
+  }
+
+  @Test
+  void readsTimes() {
+    for (String text :
+        List.of(
+            "5400", "90m", "1.5H", "1h30m", "1H 30M", "1 hour, 30 minutes", "1:30:00", "PT1H30M")) {
+      assertThat(UserInput.seconds("x", text)).as(text).isEqualTo(5400);
+    }
+    for (String text : List.of("7 days", "1w", "7-00:00:00", "P7D")) {
+      assertThat(UserInput.seconds("x", text)).as(text).isEqualTo(7 * 86_400);
+    }
+    assertThat(UserInput.time("x", "1500", ChronoUnit.MILLIS)).hasMillis(1500);
+    assertThat(UserInput.time("x", "1.5s", ChronoUnit.MILLIS)).hasMillis(1500);
+  }
+
+  @Test
+  void refusesTimesThatAreWrongOrAmbiguous() {
+    assertThatThrownBy(() -> UserInput.seconds("ttl", "1M")).hasMessageContaining("months");
+    for (String text :
+        List.of(
+            "",
+            "h",
+            "-5",
+            "1h30",
+            "30m1h",
+            "1:30",
+            "1,5h",
+            "1h,",
+            "1y",
+            "P1M",
+            "0.5",
+            "999999999999999999w")) {
+      assertThatThrownBy(() -> UserInput.seconds("ttl", text))
+          .as(text)
+          .isInstanceOf(IllegalArgumentException.class)
+          .hasMessageStartingWith("ttl '" + text + "'");
+    }
+  }
+
+  @Test
+  void readsPaths(@TempDir Path home) throws IOException {
+    Path secret = Files.createFile(home.resolve("secret"));
+    Path blank = Files.createFile(home.resolve("secret "));
+    for (String text : List.of("~/secret", " ~/secret\n", secret + "\r", secret + "\0")) {
+      assertThat(UserInput.path(text, home.toString())).isEqualTo(secret);
+    }
+    assertThat(UserInput.path(blank.toString(), "/")).isEqualTo(blank);
+    assertThat(UserInput.path("~/new \r\n", home.toString())).isEqualTo(home.resolve("new "));
+    assertThat(UserInput.path("~backup", "/")).isEqualTo(Path.of("~backup"));
+    assertThatThrownBy(() -> UserInput.path("")).hasMessageContaining("empty");
   }
 }

@@ -89,7 +89,7 @@ final class UpOptions {
    */
   void check(String mountPoint, int hosts) {
     if (memory != null) {
-      UserInput.size(memory, () -> 1L << 40);
+      UserInput.memory(memory, () -> 1L << 40);
     }
     if (replicas != null && replicas != 1 && replicas != REPLICAS) {
       throw new IllegalArgumentException("--meta-replicas takes 1 or 3");

@@ -113,7 +113,7 @@ public record MountFlags(
     boolean restart = false;
     Set<String> kernel = new LinkedHashSet<>();
     for (String option : MountWords.split(options)) {
-      String name = option.split("=", 2)[0];
+      String name = option.split("=", 2)[0].replace('-', '_');
       if (name.equals("allow_other")) {
         allowOther = isOn(name, option);
       } else if (name.equals("ro") || name.equals("rw")) {
@@ -184,7 +184,7 @@ public record MountFlags(
 
   /** A switch is on if it stands alone, or else as its value says. */
   private static boolean isOn(String name, String option) {
-    return option.equals(name) || UserInput.isOn(name, MountWords.value(option));
+    return option.indexOf('=') < 0 || UserInput.isOn(name, MountWords.value(option));
   }
 
   private static Duration seconds(String text) {

@@ -3,6 +3,7 @@ package io.regionfs.daemon.options;
 import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
 import io.regionfs.fuse.FuseOptions;
+import io.regionfs.model.UserInput;
 import io.regionfs.posix.LibC;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.net.InetSocketAddress;
@@ -82,7 +83,7 @@ public record NodeOptions(
     }
     if (memoryBytes != 0) {
       words.add("--memory");
-      words.add(Long.toString(memoryBytes));
+      words.add(memoryBytes + (memoryBytes < UserInput.LEAST_PLAIN_MEMORY ? "B" : ""));
     }
     words.addAll(List.of("--memory-dir", memoryDirectory.toString()));
     words.addAll(List.of("--huge-pages", hugePages.word()));
