@@ -14,6 +14,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -31,6 +33,8 @@ public final class LentDirectory implements AutoCloseable {
 
   /** A read-only host has no files, but the parts that keep them. */
   private static final long UNUSED_BYTES = 1L << 20;
+
+  private static final Set<String> IN_MEMORY = Set.of("tmpfs", "hugetlbfs", "ramfs", "devtmpfs");
 
   private final Path base;
   private final LentMemoryOptions options;
@@ -152,7 +156,23 @@ public final class LentDirectory implements AutoCloseable {
         hugePages,
         found,
         place.refusal(),
-        fit.remark());
+        Stream.of(
+                fit.remark(),
+                node.flags().readOnlyHost() ? "" : warningOfDisk(node.memoryDirectory()))
+            .filter(text -> !text.isEmpty())
+            .collect(Collectors.joining("; ")));
+  }
+
+  /** Empty if the directory is in memory. */
+  static String warningOfDisk(Path directory) throws IOException {
+    String type = Files.getFileStore(directory).type();
+    return IN_MEMORY.contains(type)
+        ? ""
+        : "memory directory "
+            + directory
+            + " is on "
+            + type
+            + ", so the bytes of files are written there, and slowly: give a --memory-dir on a tmpfs";
   }
 
   /** The directory of this node. */
@@ -171,7 +191,7 @@ public final class LentDirectory implements AutoCloseable {
     return found;
   }
 
-  /** Why the node lends less than the user wanted, for display; empty: it does not. */
+  /** What is not as the user would want it, for display; empty: nothing. */
   public String remark() {
     return remark;
   }
