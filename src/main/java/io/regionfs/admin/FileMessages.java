@@ -165,6 +165,7 @@ public final class FileMessages {
    * @param exporter the process with which the file ends; null: none
    * @param copies the backups of the first part
    * @param layout null from a node of a release without layouts
+   * @param seal null unless the file is sealed, or will be at its last close
    */
   public record Description(
       long inode,
@@ -181,8 +182,16 @@ public final class FileMessages {
       @Nullable Boolean passedThrough,
       long replicas,
       List<Backup> copies,
-      @Nullable Placement layout)
+      @Nullable Placement layout,
+      @Nullable Sealed seal)
       implements Json.Sparse {}
+
+  /**
+   * @param pending whether the file is still being written
+   * @param cachedAt the hosts that have a cached replica of the whole file
+   * @param silent the hosts that did not say
+   */
+  public record Sealed(boolean pending, List<String> cachedAt, List<String> silent) {}
 
   /**
    * A file's {@link Layout}, and what its hosts have.

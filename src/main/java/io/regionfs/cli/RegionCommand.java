@@ -23,7 +23,7 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Show which hosts have a file's bytes.",
-      "%nShows the file's home, parts, copies and health, its size, and how much of its"
+      "%nShows the file's home, parts, copies, seal and health, its size, and how much of its"
           + " memory is registered for remote access.%n"
     },
     footer = {"%nExample:", "  regionfs region /mnt/regions/model.bin"})
@@ -74,6 +74,19 @@ final class RegionCommand implements Callable<Integer> {
               + "; asked for on "
               + region.replicas()
               + " hosts with the home");
+    }
+  }
+
+  private static void printSeal(FileMessages.Sealed seal, PrintWriter out) {
+    StatusText.line(out, "sealed", seal.pending() ? "at its last close" : "yes");
+    if (!seal.pending()) {
+      StatusText.line(
+          out,
+          "cached at",
+          (seal.cachedAt().isEmpty() ? "no host" : String.join(", ", seal.cachedAt()))
+              + (seal.silent().isEmpty()
+                  ? ""
+                  : "; no answer from " + String.join(", ", seal.silent())));
     }
   }
 
@@ -153,6 +166,9 @@ final class RegionCommand implements Callable<Integer> {
             ? "that of process " + region.exporter() + " at home"
             : "until it is unlinked");
     printCopies(region, out);
+    if (region.seal() != null) {
+      printSeal(region.seal(), out);
+    }
     FileMessages.Placement layout = region.layout();
     if (layout != null) {
       printLayout(layout, out);

@@ -15,6 +15,9 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.model.Seal;
+import io.regionfs.monitor.activity.ClusterActivity;
+import io.regionfs.proto.ActivityQuery;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyReport;
 import io.regionfs.proto.HomeCall;
@@ -74,7 +77,30 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
         atHome == null ? null : atHome.getDirect(),
         attributes.layout().wanted(),
         backups(attributes, atHome, found),
-        placement(attributes, found));
+        placement(attributes, found),
+        seal(attributes));
+  }
+
+  private FileMessages.@Nullable Sealed seal(Attributes file) {
+    if (!file.isSealed()) {
+      return file.seal() == Seal.PENDING
+          ? new FileMessages.Sealed(true, List.of(), List.of())
+          : null;
+    }
+    List<ClusterNode> lenders = metadata.nodes().stream().filter(ClusterNode::isLender).toList();
+    ActivityQuery query = ActivityQuery.newBuilder().addCachedOf(file.inode().value()).build();
+    List<String> cachedAt = new ArrayList<>();
+    List<String> silent = new ArrayList<>();
+    try (ClusterActivity cluster = new ClusterActivity(transport)) {
+      for (ClusterActivity.Host host : cluster.ask(lenders, query)) {
+        if (host.activity() == null) {
+          silent.add(host.node().name());
+        } else if (host.activity().getCachedCount() > 0) {
+          cachedAt.add(host.node().name());
+        }
+      }
+    }
+    return new FileMessages.Sealed(false, cachedAt, silent);
   }
 
   private Bytes bytesAt(NodeId host, InodeId inode) {

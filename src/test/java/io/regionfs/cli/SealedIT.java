@@ -89,6 +89,8 @@ class SealedIT extends SharedCluster {
     regionfs("seal", weights).succeeded();
     assertThat(regionfs("prefetch", weights, "--hosts", "all").succeeded().out())
         .contains("host-1: 1 file with 32", "host-2: 1 file with 32");
+    assertThat(regionfs("region", weights).succeeded().out())
+        .containsPattern("sealed: +yes\ncached at: +host-2\n");
     assertThat(Files.readAllBytes(weights)).isEqualTo(bytes);
     awaitUsed(32 * MIB);
 
