@@ -15,6 +15,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -423,11 +424,12 @@ final class OpenInode {
    * passed through.
    *
    * @param writeOnly see {@link OpenRegion#passThrough}
+   * @param reserves see there too
    */
-  @Nullable BackingFile backing(boolean writeOnly) {
+  @Nullable BackingFile backing(boolean writeOnly, BooleanSupplier reserves) {
     lock.lock();
     try {
-      return opens == 0 ? null : region.passThrough(writes > 0, writeOnly);
+      return opens == 0 ? null : region.passThrough(writes > 0, writeOnly, reserves);
     } finally {
       lock.unlock();
     }

@@ -16,6 +16,7 @@ import java.time.Instant;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -345,8 +346,9 @@ final class OpenRegion {
    * @param write whether programs have the file open for writing
    * @param writeOnly whether the open that asks can neither read nor map the file. It then loses
    *     only speed without passthrough
+   * @param reserves whether that open is only for fallocate(2), which may need several hosts
    */
-  @Nullable BackingFile passThrough(boolean write, boolean writeOnly) {
+  @Nullable BackingFile passThrough(boolean write, boolean writeOnly, BooleanSupplier reserves) {
     if (!passingDecided) {
       try {
         passed =
@@ -354,6 +356,7 @@ final class OpenRegion {
                     && !(write
                         && metadata.evictions().isEvictable(id)) // the kernel would not evict
                     && !(writeOnly && regions.isSoonOutgrown())
+                    && !reserves.getAsBoolean()
                     && policy.hasDescriptor()
                 ? backingFile()
                 : null;

@@ -37,6 +37,7 @@ final class RegionFile implements OpenFile {
   private final ExportedFiles exporters;
   private final SmallFiles.Reader small;
   private final ExportedFiles.@Nullable Writer writer;
+  private final int opener;
 
   /**
    * {@link #close} also closes the hold.
@@ -53,6 +54,7 @@ final class RegionFile implements OpenFile {
       int opener) {
     this.small = smallFiles.new Reader(hold.inode().id());
     this.exporters = exporters;
+    this.opener = opener;
     this.writer = flags.write() ? exporters.opened(hold.inode().id(), opener) : null;
     this.hold = hold;
     this.flags = flags;
@@ -274,7 +276,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public @Nullable BackingFile backing() {
-    return hold.inode().backing(!flags.read());
+    return hold.inode().backing(!flags.read(), () -> PassthroughPolicy.onlyReserves(flags, opener));
   }
 
   @Override
