@@ -140,6 +140,11 @@ def sealed():
         assert mmap.mmap(os.open(path, os.O_RDONLY), SIZE, prot=mmap.PROT_READ)[:] == data
 
 
+def cached_origin():
+    for path in here, there:
+        assert mmap.mmap(os.open(path, os.O_RDONLY), 0, prot=mmap.PROT_READ)[:] == whole(path) == b'0123456789' * 30000
+
+
 def write_ahead_log():
     """SQLite's connections share the index of the log through a mapping."""
     connections = [sqlite3.connect(here, isolation_level=None) for _ in range(2)]

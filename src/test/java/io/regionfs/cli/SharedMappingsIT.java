@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -63,6 +64,16 @@ class SharedMappingsIT extends SharedCluster {
       })
   void mappingsKeepTheirPromises(String program) throws Exception {
     run("python3", program);
+  }
+
+  @Test
+  void aFileOfACacheIsMappedOnBothHosts(@TempDir Path origin) throws Exception {
+    Files.writeString(origin.resolve("cached_origin"), "0123456789".repeat(30_000));
+    cluster.shell.regionfs("cache", "add", origin, cluster.mnt(1).resolve("cache")).succeeded();
+    cluster
+        .shell
+        .run("python3", PROGRAM, "cached_origin", cluster.mnt(2), cluster.mnt(1), "cache")
+        .succeeded();
   }
 
   @Test

@@ -20,6 +20,8 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.RegionStat;
+import io.regionfs.posix.KernelRelease;
 import io.regionfs.posix.LibC;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -456,6 +458,14 @@ public class MemoryFileSystem implements FileSystem {
       pageReads.incrementAndGet();
       lastPageRead = length;
       inode.bytes.read(offset, length, staging.address(), sink); // also if open for writing only
+    }
+
+    /** Only kernels before 6.6 cache these files. On others, no size notice disturbs a test. */
+    @Override
+    public RegionStat stat() {
+      return KernelRelease.parse(System.getProperty("os.version")).orElseThrow().isAtLeast(6, 6)
+          ? OpenFile.super.stat()
+          : new RegionStat(inode.bytes.size(), 0, Instant.EPOCH, Instant.EPOCH);
     }
 
     @Override
