@@ -20,6 +20,7 @@ import mmap
 import os
 import random
 import select
+import signal
 import struct
 import sys
 import time
@@ -253,6 +254,8 @@ def read_one() -> None:
 
 
 def main() -> None:
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.7, 0.7)  # as in worker.py
     writers = [Writer(f"{host}-{number}") for number in range(FILES_OF_A_HOST)]
     for writer in writers:
         writer.change()

@@ -12,6 +12,7 @@ import errno
 import os
 import random
 import select
+import signal
 import sys
 import time
 
@@ -53,6 +54,8 @@ def read(name: str) -> None:
 
 
 def main() -> None:
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.7, 0.7)  # as in worker.py
     version = 0
     while not select.select([0], [], [], random.uniform(0.1 * pause, pause))[0]:
         if random.random() < 0.2:

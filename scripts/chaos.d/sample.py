@@ -18,7 +18,7 @@ import urllib.request
 
 COLUMNS = (
     "seconds host pid resident_kib heap_kib live_heap_kib direct_kib threads descriptors connections "
-    "keys registered_kib pinned_kib files buffer_keys"
+    "keys registered_kib pinned_kib files exposures"
 ).split()
 CLONE_NEWNET = 0x40000000
 ESTABLISHED = "01"
@@ -60,8 +60,7 @@ def sample(pid):
     if control:
         answer = ask(control, {"command": "status"})
         values["keys"] = answer["fabric"]["registrations"]
-        # Exposures stay as long as their files, and a host that gets files from others has more.
-        values["buffer_keys"] = values["keys"] - answer["regions"]["exposures"]
+        values["exposures"] = answer["regions"]["exposures"]
         values["registered_kib"] = answer["fabric"]["registeredBytes"] // 1024
         values["pinned_kib"] = answer["regions"]["pinnedBytes"] // 1024
         values["files"] = answer["regions"]["own"]

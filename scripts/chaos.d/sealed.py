@@ -16,6 +16,7 @@ import mmap
 import os
 import random
 import select
+import signal
 import struct
 import sys
 import time
@@ -97,6 +98,8 @@ def change(path: str) -> str:
 
 
 def main() -> None:
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.7, 0.7)  # as in worker.py
     due = 0.0
     while not select.select([0], [], [], random.uniform(0.1 * pause, pause))[0]:
         if time.monotonic() > due:

@@ -4,6 +4,8 @@ usage: worker.py KIND DIRECTORY HOST HOSTS SEED PAUSE
 
 HOSTS counts all that write the file, also programs that use the library. PAUSE is the longest time between two calls, in seconds.
 
+A timer sends it harmless signals all the time. A byte on its standard input asks for a large append at once.
+
 Writes a ledger to its standard output: 'begin TIME CALL' before each call, and after it 'end TIME OUTCOME', which is
   done ...           acknowledged, with what was read or written
   refused ERRNO      it did not happen
@@ -18,6 +20,7 @@ import mmap
 import os
 import random
 import select
+import signal
 import struct
 import sys
 import time
@@ -32,10 +35,16 @@ TICK_SECONDS = 3
 WORD_SPACING = 64
 # How long registers are used, and how long one host has a directory of them for itself.
 REGISTER_SECONDS, TURN_SECONDS = 20, 5
+SIGNAL_SECONDS = 0.7
+# An append that may be killed is killed after this time.
+KILL_SECONDS = 1.5
+# A large record repeats its sum of 64 bytes so often: from 16 KiB to nearly 1 MiB. Those of all programs fit the quota.
+LEAST_SUMS, MOST_SUMS, SUMS_OF_PROGRAM = 257, 16_000, 128_000
 
 kind, directory, host, hosts, seed, pause = sys.argv[1:]
 host, hosts, pause = int(host), int(hosts), float(pause)
 random.seed(f"{seed} {kind} {directory} {host}")
+orders = []
 
 
 def say(*words):
@@ -78,25 +87,54 @@ class File:
 def append():
     """Appends numbered records. The file may be opened without an answer: then nothing was written."""
     file = File(os.O_WRONLY | os.O_APPEND)
-    number = 0
+    number, left = 0, SUMS_OF_PROGRAM
     while True:
         number += 1
+        sums = 1
+        if left >= MOST_SUMS and (orders or random.random() < 0.02):
+            sums = MOST_SUMS if orders else int(LEAST_SUMS * (MOST_SUMS / LEAST_SUMS) ** random.random())
+            left -= sums
+        orders.clear()
         text = f"{host} {number} "
-        record = (text + hashlib.sha256(text.encode()).hexdigest() + "\n").encode()
-        begin("append", number)
+        record = (text + hashlib.sha256(text.encode()).hexdigest() * sums + "\n").encode()
+        begin("append", number, sums)
         try:
             fd = file.open()
         except OSError as error:
             end("refused", name_of(error))
             yield
             continue
-        try:
-            written = os.write(fd, record)
-            end("done") if written == len(record) else end("unknown", "SHORT", written)
-        except OSError as error:
-            end("unknown", name_of(error))
+        write = write_or_be_killed if sums == 1 and random.random() < 0.2 else write_record
+        if not write(fd, record):
             file.close()
         yield
+
+
+def write_record(fd, record, afterwards=lambda: None):
+    """Returns false after an error."""
+    try:
+        try:
+            written = os.write(fd, record)
+        finally:
+            afterwards()
+        end("done") if written == len(record) else end("unknown", "SHORT", written)
+        return True
+    except OSError as error:
+        end("unknown", name_of(error))
+        return False
+
+
+def write_or_be_killed(fd, record):
+    """In a process that a signal ends if it has to wait. Its record must not arrive after later ones."""
+    child = os.fork()
+    if child == 0:
+        signal.signal(signal.SIGALRM, signal.SIG_DFL)
+        signal.setitimer(signal.ITIMER_REAL, KILL_SECONDS)
+        os._exit(not write_record(fd, record, lambda: signal.setitimer(signal.ITIMER_REAL, 0)))
+    status = os.waitpid(child, 0)[1]
+    if os.WIFSIGNALED(status):
+        end("unknown", f"SIGNAL{status}")
+    return status == 0
 
 
 def blocks():
@@ -440,7 +478,16 @@ def small():
 
 def go_on():
     """Waits between two calls. Returns false if the program is to end."""
-    return not select.select([0], [], [], random.uniform(0.1 * pause, pause))[0]
+    if not select.select([0], [], [], random.uniform(0.1 * pause, pause))[0]:
+        return True
+    order = os.read(0, 1)
+    orders.extend(order)
+    return bool(order)
+
+
+def start_signals():
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, SIGNAL_SECONDS, SIGNAL_SECONDS)
 
 
 KINDS = {
@@ -455,6 +502,8 @@ KINDS = {
     "evict": evict,
     "small": small,
 }
+start_signals()
+os.register_at_fork(after_in_child=start_signals)
 for _ in KINDS[kind]():
     if not go_on():
         break

@@ -13,13 +13,15 @@ import java.util.Map;
 /**
  * Each acknowledged record is there once, whole, and after the earlier ones of its host. When
  * memory runs out, write(2) may write only the beginning of a record, and say so. The next record
- * follows in the same line.
+ * follows in the same line. A record is its host, its number and their sum, which a large record
+ * repeats.
  */
 final class AppendCheck implements Check {
   @Override
   public List<String> findings(List<Call> calls, byte[] left) {
     List<String> findings = new ArrayList<>();
     Map<String, Integer> lineOf = new HashMap<>();
+    Map<String, Integer> lengths = new HashMap<>();
     Map<String, Long> last = new HashMap<>();
     String text = new String(left, StandardCharsets.ISO_8859_1);
     List<String> beginnings = beginnings(calls);
@@ -35,6 +37,7 @@ final class AppendCheck implements Check {
         continue;
       }
       String key = words[0] + " " + words[1];
+      lengths.put(key, record.length() + 1);
       Integer earlier = lineOf.put(key, line);
       if (earlier != null) {
         findings.add("record " + key + " is there twice, in lines " + earlier + " and " + line);
@@ -44,8 +47,11 @@ final class AppendCheck implements Check {
       }
     }
     for (Call call : calls) {
-      boolean there = lineOf.containsKey(call.host() + " " + call.request().get(1));
-      if (call.isDone() && !there) {
+      Integer length = lengths.get(call.host() + " " + call.request().get(1));
+      boolean there = length != null;
+      if (length != null && length != record(call).length()) {
+        findings.add("there with " + length + " bytes: " + call);
+      } else if (call.isDone() && !there) {
         findings.add("lost: " + call);
       } else if (call.outcome() == Call.Outcome.REFUSED && there) {
         findings.add("there, but refused: " + call);
@@ -59,9 +65,8 @@ final class AppendCheck implements Check {
     List<String> beginnings = new ArrayList<>();
     for (Call call : calls) {
       if (call.answer().size() == 2 && call.answer().get(0).equals("SHORT")) {
-        String text = call.host() + " " + call.request().get(1) + " ";
         int written = Integer.parseInt(call.answer().get(1));
-        beginnings.add((text + sum(text)).substring(0, written));
+        beginnings.add(record(call).substring(0, written));
       }
     }
     beginnings.sort(Comparator.comparing(String::length).reversed());
@@ -84,7 +89,21 @@ final class AppendCheck implements Check {
   }
 
   private static boolean isRecord(String[] words) {
-    return words.length == 3 && words[2].equals(sum(words[0] + " " + words[1] + " "));
+    if (words.length != 3) {
+      return false;
+    }
+    String sum = sum(words[0] + " " + words[1] + " ");
+    return words[2].equals(sum.repeat(Math.max(1, words[2].length() / sum.length())));
+  }
+
+  private static String record(Call call) {
+    int sums = call.request().size() > 2 ? (int) call.argument(2) : 1;
+    return record(call.host(), call.argument(1), sums);
+  }
+
+  static String record(int host, long number, int sums) {
+    String text = host + " " + number + " ";
+    return text + sum(text).repeat(sums) + "\n";
   }
 
   private static String shortened(String record) {
@@ -92,7 +111,7 @@ final class AppendCheck implements Check {
     return printable.length() > 100 ? printable.substring(0, 100) + "…" : printable;
   }
 
-  static String sum(String text) {
+  private static String sum(String text) {
     try {
       byte[] bytes = text.getBytes(StandardCharsets.ISO_8859_1);
       return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes));

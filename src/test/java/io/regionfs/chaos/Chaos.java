@@ -75,7 +75,10 @@ public final class Chaos {
     audit.copies();
     audit.quotas();
     audit.replicas();
-    checkGrowth(before);
+    if (report.findings() == 0) { // else the files are evidence
+      round.remove();
+      checkGrowth(before);
+    }
   }
 
   private Injuries start(Round round) throws IOException, InterruptedException, TimeoutException {
@@ -112,7 +115,7 @@ public final class Chaos {
     }
   }
 
-  /** What programs held is given back soon after they have ended. */
+  /** What programs held is given back soon after they have ended, and their files are gone. */
   private void checkGrowth(List<Processes.Holding> before)
       throws IOException, InterruptedException, TimeoutException {
     long end = System.nanoTime() + commands.patience(Duration.ofSeconds(30)).toNanos();

@@ -29,8 +29,7 @@ class CheckTest {
   }
 
   private static String record(int host, int number) {
-    String text = host + " " + number + " ";
-    return text + AppendCheck.sum(text) + "\n";
+    return AppendCheck.record(host, number, 1);
   }
 
   private static List<String> cached(Call reader) {
@@ -113,6 +112,17 @@ class CheckTest {
         .containsExactly("record 1 1 is in line 2, after later ones of its host");
     String torn = record(1, 1) + "\0\0\0\n" + record(2, 1) + "1 2 ab";
     assertThat(check.findings(calls, bytes(torn))).hasSize(2);
+  }
+
+  @Test
+  void aLargeRecordIsWhole() {
+    List<Call> calls = List.of(call(1, 0, "append 1 300", "DONE"));
+    String large = AppendCheck.record(1, 1, 300);
+    Check check = new AppendCheck();
+    assertThat(check.findings(calls, bytes(large))).isEmpty();
+    assertThat(check.findings(calls, bytes(AppendCheck.record(1, 1, 299)))).hasSize(1);
+    String overwritten = large.substring(0, 9000) + "\0" + large.substring(9001);
+    assertThat(check.findings(calls, bytes(overwritten))).hasSize(2);
   }
 
   @Test

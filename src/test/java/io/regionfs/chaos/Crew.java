@@ -127,6 +127,12 @@ final class Crew {
     return hanging;
   }
 
+  void askForLargeAppends() {
+    programs.stream()
+        .filter(p -> p.job().work() == Work.APPEND)
+        .forEach(Program::askForLargeAppend);
+  }
+
   /** Whether no call of a job can still be in progress. */
   boolean hasEnded(Job job) {
     return calls(job).stream().noneMatch(call -> call.end() == Long.MAX_VALUE);

@@ -16,6 +16,8 @@ record Fault(Kind kind, String target, Duration lasts) {
     POWER_OFF("without power"),
     PAUSE("paused"),
     CUT("cut off"),
+    /** For less than a lease, while large appends are under way. */
+    BRIEF_CUT("cut off in the middle of transfers"),
     /** The network lets little through. */
     SLOW("slowed down"),
     KILL_LEADER("killed as the leader"),
@@ -43,7 +45,7 @@ record Fault(Kind kind, String target, Duration lasts) {
   boolean silencesHost() {
     return !isOfMetadata()
         && switch (kind) {
-          case KILL, POWER_OFF, PAUSE, CUT, SLOW -> true;
+          case KILL, POWER_OFF, PAUSE, CUT, BRIEF_CUT, SLOW -> true;
           default -> false;
         };
   }

@@ -71,7 +71,7 @@ final class Injuries {
     }
     int host = Integer.parseInt(fault.target());
     List<Job> lost = round.dependingOn(host);
-    Injury injury = new Injury(fault, cluster, report);
+    Injury injury = new Injury(fault, cluster, round.crew(), report);
     long begin = System.nanoTime();
     String text = injury.call();
     round.recover(new PowerLoss(host, round.lastSync(host, begin), begin, injury.struck()), lost);
@@ -85,7 +85,7 @@ final class Injuries {
   private String inflict(List<Fault> faults) throws InterruptedException {
     List<Future<String>> injuries = new ArrayList<>();
     for (Fault fault : faults) {
-      injuries.add(threads.submit(new Injury(fault, cluster, report)));
+      injuries.add(threads.submit(new Injury(fault, cluster, round.crew(), report)));
     }
     List<String> texts = new ArrayList<>();
     for (Future<String> injury : injuries) {

@@ -15,11 +15,13 @@ final class Injury implements Callable<String> {
   private final Fault fault;
   private final List<Path> mounts;
   private final Commands commands;
+  private final Crew crew;
   private final Report report;
 
   private long struck;
 
-  Injury(Fault fault, Cluster cluster, Report report) {
+  Injury(Fault fault, Cluster cluster, Crew crew, Report report) {
+    this.crew = crew;
     this.fault = fault;
     this.mounts = cluster.mounts();
     this.commands = cluster.commands();
@@ -61,6 +63,7 @@ final class Injury implements Callable<String> {
       case POWER_OFF -> well(commands.cluster("power-off", target));
       case PAUSE -> well(commands.cluster("pause", target));
       case CUT -> well(commands.cluster("cut", target));
+      case BRIEF_CUT -> cutTransfers(target);
       case SLOW -> well(commands.cluster("slow", target));
       case FULL_DISK -> well(commands.cluster("fill", target));
       case FULL_MEMORY -> fillMemory();
@@ -78,6 +81,14 @@ final class Injury implements Callable<String> {
     return target;
   }
 
+  /** At this rate an append of 1 MiB takes a second, so it is under way when the link goes. */
+  private void cutTransfers(String target) throws IOException, InterruptedException {
+    well(commands.cluster("slow", target, "8"));
+    crew.askForLargeAppends();
+    Thread.sleep(500);
+    well(commands.cluster("cut", target));
+  }
+
   /** On a slow machine, asking for the leader may time out. Empty if it does each time. */
   private String killLeader() throws IOException, InterruptedException {
     for (int attempt = 1; ; attempt++) {
@@ -92,7 +103,7 @@ final class Injury implements Callable<String> {
     switch (fault.kind()) {
       case KILL, POWER_OFF, KILL_LEADER -> start(target);
       case PAUSE -> well(commands.cluster("resume", target));
-      case CUT, SLOW, FULL_DISK -> well(commands.cluster("heal", target));
+      case CUT, BRIEF_CUT, SLOW, FULL_DISK -> well(commands.cluster("heal", target));
       case FULL_MEMORY -> well(commands.run(MINUTE, "rm", "-f", filler()));
       case MOVE, TRANSFER -> {}
       case DRAIN -> move("drain", "--undo", "host-" + target, another());

@@ -30,6 +30,11 @@ final class LibraryCalls implements AutoCloseable {
   private static final int PAGE = 4096;
   private static final int BLOCKS = 32;
 
+  // Of large records, as in worker.py.
+  private static final int LEAST_SUMS = 257;
+  private static final int MOST_SUMS = 16_000;
+  private static final int SUMS_OF_PROGRAM = 128_000;
+
   private final Job job;
   private final Path path;
   private final int writer;
@@ -38,6 +43,7 @@ final class LibraryCalls implements AutoCloseable {
   private final ByteBuffer page = ByteBuffer.allocateDirect(PAGE).order(ByteOrder.LITTLE_ENDIAN);
   private final Map<Integer, Integer> versions = new HashMap<>();
   private long appended;
+  private int sumsLeft = SUMS_OF_PROGRAM;
 
   /** Whether the call in progress may have changed the file. */
   private boolean changing;
@@ -66,7 +72,7 @@ final class LibraryCalls implements AutoCloseable {
    */
   void next(Random random) throws IOException {
     switch (job.work()) {
-      case APPEND -> call("append " + ++appended, this::append);
+      case APPEND -> append(random);
       case BLOCKS -> block(random);
       case COUNTER -> call("add", this::addUnderLock);
       case ATOMIC -> call("add", this::addAtomically);
@@ -89,9 +95,15 @@ final class LibraryCalls implements AutoCloseable {
     ledger.write(StandardCharsets.UTF_8.encode(word + " " + System.nanoTime() + " " + text + "\n"));
   }
 
-  private String append() throws IOException {
-    String text = writer + " " + appended + " ";
-    ByteBuffer record = StandardCharsets.UTF_8.encode(text + AppendCheck.sum(text) + "\n");
+  private void append(Random random) throws IOException {
+    boolean large = sumsLeft >= MOST_SUMS && random.nextInt(100) == 0;
+    int sums = large ? LEAST_SUMS + random.nextInt(MOST_SUMS - LEAST_SUMS) : 1;
+    sumsLeft -= large ? sums : 0;
+    call("append " + ++appended + " " + sums, () -> append(sums));
+  }
+
+  private String append(int sums) throws IOException {
+    ByteBuffer record = StandardCharsets.UTF_8.encode(AppendCheck.record(writer, appended, sums));
     FileChannel file = channel(WRITE, APPEND);
     changing = true;
     int written = file.write(record);

@@ -19,6 +19,11 @@ final class Plan {
 
   private static final int SHORTEST_MILLIS = 500;
 
+  /** A brief cut is about as long as heartbeats and attempts wait, and shorter than a lease. */
+  private static final int LEAST_BRIEF_MILLIS = 4000;
+
+  private static final int MORE_BRIEF_MILLIS = 4500;
+
   /** One step in so many is a loss of power. */
   private static final int STEPS_PER_POWER_LOSS = 12;
 
@@ -31,6 +36,7 @@ final class Plan {
           Kind.PAUSE,
           Kind.PAUSE,
           Kind.CUT,
+          Kind.BRIEF_CUT,
           Kind.SLOW,
           Kind.FULL_MEMORY,
           Kind.MOVE,
@@ -115,7 +121,14 @@ final class Plan {
   }
 
   private Fault ofNode(Kind kind, int host) {
-    return new Fault(kind, Integer.toString(host), kind == Kind.MOVE ? Duration.ZERO : duration());
+    Duration lasts =
+        switch (kind) {
+          case MOVE -> Duration.ZERO;
+          case BRIEF_CUT ->
+              Duration.ofMillis(LEAST_BRIEF_MILLIS + random.nextInt(MORE_BRIEF_MILLIS));
+          default -> duration();
+        };
+    return new Fault(kind, Integer.toString(host), lasts);
   }
 
   private Fault ofReplica(Kind kind) {

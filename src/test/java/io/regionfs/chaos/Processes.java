@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
 
 /** The processes of a cluster: its nodes, and the replicas of the metadata service. */
 final class Processes {
@@ -23,7 +24,10 @@ final class Processes {
           "threads", 24L,
           "descriptors", 48L,
           "connections", 24L,
-          "buffer_keys", 64L);
+          "keys", 64L);
+
+  /** Each is of a file's memory, so none is left when all files are gone. */
+  private static final String EXPOSURES = "exposures";
 
   private static final Duration MINUTE = Duration.ofMinutes(1);
 
@@ -71,7 +75,7 @@ final class Processes {
     List<Holding> holdings = new ArrayList<>();
     for (List<String> line : lines.subList(1, lines.size())) {
       Map<String, Long> amounts = new HashMap<>();
-      for (String column : SLACK.keySet()) {
+      for (String column : Stream.concat(SLACK.keySet().stream(), Stream.of(EXPOSURES)).toList()) {
         String amount = line.get(lines.get(0).indexOf(column));
         amounts.put(column, amount.equals("-") ? 0 : Long.parseLong(amount));
       }
@@ -82,7 +86,7 @@ final class Processes {
 
   /**
    * Which processes hold more than any of their kind did before: a replica that has become the
-   * leader has more than it had.
+   * leader has more than it had. To be called when all files have been removed.
    *
    * @param before when everything worked and all programs were at work
    */
@@ -96,6 +100,12 @@ final class Processes {
       }
       now.amounts.forEach(
           (column, amount) -> {
+            if (column.equals(EXPOSURES)) {
+              if (amount > 0) {
+                growth.add("host %s: %d exposures outlive their files".formatted(now.host, amount));
+              }
+              return;
+            }
             long most =
                 before.stream()
                     .filter(then -> then.isReplica() == now.isReplica())

@@ -108,6 +108,10 @@ final class Program {
     return calls.isEmpty() ? "has done nothing" : "got " + calls.get(calls.size() - 1);
   }
 
+  void askForLargeAppend() {
+    worker.askForLargeAppend();
+  }
+
   void askToEnd() {
     worker.askToEnd();
   }

@@ -93,6 +93,10 @@ final class Report {
         Tally::plus);
     found.stream().limit(MOST_FINDINGS).forEach(f -> finding(job + ": " + f));
     findings += Math.max(0, found.size() - MOST_FINDINGS);
+    calls.stream()
+        .filter(call -> call.answer().contains("EINTR"))
+        .limit(MOST_FINDINGS)
+        .forEach(call -> finding(job + ": a harmless signal has ended " + call));
   }
 
   synchronized int findings() {

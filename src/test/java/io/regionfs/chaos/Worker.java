@@ -15,6 +15,9 @@ interface Worker {
 
   void kill();
 
+  /** If it appends through a mount, its next record is large, and follows without a pause. */
+  default void askForLargeAppend() {}
+
   /**
    * @param errors a new file for what the process complains of
    */
@@ -32,6 +35,16 @@ interface Worker {
           process.getOutputStream().close();
         } catch (IOException e) {
           process.destroy(); // it has ended, or does now
+        }
+      }
+
+      @Override
+      public void askForLargeAppend() {
+        try {
+          process.getOutputStream().write(1);
+          process.getOutputStream().flush();
+        } catch (IOException e) {
+          process.destroy(); // it has ended, which its silence shows
         }
       }
 
