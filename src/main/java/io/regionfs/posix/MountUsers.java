@@ -9,9 +9,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -32,9 +30,6 @@ public final class MountUsers {
   public record User(long pid, String name, boolean writes) {}
 
   private final String device;
-
-  /** Where each mount namespace has the filesystem. */
-  private final Map<Path, List<Path>> mountPoints = new HashMap<>();
 
   private MountUsers(String device) {
     this.device = device;
@@ -90,21 +85,13 @@ public final class MountUsers {
     }
   }
 
+  /** Where the process sees the filesystem. Its table shows only what is below its root. */
   private List<Path> mountPointsOf(Path process) throws IOException {
-    Path namespace = Files.readSymbolicLink(process.resolve("ns/mnt"));
-    // The table of a process shows only what is below its root.
     Path root = Files.readSymbolicLink(process.resolve("root"));
-    Path key = namespace.resolve("./" + root);
-    List<Path> tops = mountPoints.get(key);
-    if (tops == null) {
-      tops =
-          MountTable.parse(read(process.resolve("mountinfo"))).mounts().stream()
-              .filter(mount -> mount.device().equals(device))
-              .map(mount -> root.resolve("./" + mount.mountPoint()).normalize())
-              .toList();
-      mountPoints.put(key, tops);
-    }
-    return tops;
+    return MountTable.parse(read(process.resolve("mountinfo"))).mounts().stream()
+        .filter(mount -> mount.device().equals(device))
+        .map(mount -> root.resolve("./" + mount.mountPoint()).normalize())
+        .toList();
   }
 
   private static boolean leadsInto(Path link, List<Path> tops) {
