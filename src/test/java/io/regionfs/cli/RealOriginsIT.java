@@ -24,19 +24,19 @@ import org.junit.jupiter.api.Test;
 class RealOriginsIT {
   private static final int MIB = 1 << 20;
 
-  /** Serves ./served on the loopback device, which only the guest has. */
+  /** Serves ./served within the guest, which has no network to the outside. */
   private static final String NFS_SERVER =
       """
       modprobe -d /run/rdma-vm -a nfsd nfsv3 nfsv4
       mount -t tmpfs -o mode=755 served served
       mount -t tmpfs state /var/lib/nfs && touch /var/lib/nfs/etab && mkdir /var/lib/nfs/v4recovery
       mount -t nfsd nfsd /proc/fs/nfsd
-      rpcbind -f -h 127.0.0.1 >/dev/null 2>&1 & echo $! >daemons
+      rpcbind -f >/dev/null 2>&1 & echo $! >daemons
       until rpcinfo -p 127.0.0.1; do sleep 0.1; done
       exportfs -o ro,fsid=0,no_root_squash,no_subtree_check "127.0.0.1:$PWD/served"
+      rpc.nfsd --grace-time 10 --lease-time 10
       rpc.mountd -F >/dev/null 2>&1 & echo $! >>daemons
       until rpcinfo -t 127.0.0.1 mountd; do sleep 0.1; done
-      rpc.nfsd --host 127.0.0.1 --grace-time 10 --lease-time 10
       """;
 
   /** The modes admit everybody, but the ACLs do not. */
