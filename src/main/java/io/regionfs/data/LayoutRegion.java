@@ -188,6 +188,7 @@ public final class LayoutRegion implements Region {
               ? region.findAppend(new AppendQuery(id, System.nanoTime() - since, elsewhere, false))
               : -1;
       attempted = true;
+      RequestProgress.of(RequestProgress.Change.APPEND).attemptingAt(view.layout.home());
       return made >= 0 ? made : region.append(source, position, length, id);
     }
   }
@@ -200,7 +201,7 @@ public final class LayoutRegion implements Region {
                 new AppendQuery(
                     append.id(),
                     System.nanoTime() - append.since(),
-                    view.layout.version() != append.layoutVersion(),
+                    append.mayBeElsewhere(view.layout),
                     true)));
   }
 

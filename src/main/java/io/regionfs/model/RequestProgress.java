@@ -56,8 +56,17 @@ public interface RequestProgress {
    * An append that a home may have carried out.
    *
    * @param since by {@link System#nanoTime}, which all processes of a host share
+   * @param onlyHome to which all attempts went; {@link NodeId#NONE}: several, or not known
    */
-  record Append(long id, long layoutVersion, long since) {}
+  record Append(long id, long layoutVersion, long since, NodeId onlyHome) {
+    /** Whether another home than that of the present layout may have made it. */
+    public boolean mayBeElsewhere(Layout now) {
+      return now.version() != layoutVersion && !now.home().equals(onlyHome);
+    }
+  }
+
+  /** The append is about to be sent to this home. */
+  default void attemptingAt(NodeId home) {}
 
   /** The append that an earlier process has begun for this request; null: there is none. */
   default @Nullable Append earlierAppend() {

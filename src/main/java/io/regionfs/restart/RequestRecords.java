@@ -40,6 +40,11 @@ public final class RequestRecords {
   /** An append with the id {@link #SERIES}, under the layout version {@link #NUMBER}. */
   private static final long APPENDING = 5;
 
+  /** The bits of {@link #NUMBER} above the version have the only home that was tried, or 0. */
+  private static final int VERSION_BITS = 40;
+
+  private static final long VERSION_MASK = (1L << VERSION_BITS) - 1;
+
   private final RecordTable table;
   private final AppendIds appendIds = AppendIds.ofMount();
 
@@ -143,6 +148,7 @@ public final class RequestRecords {
     private @Nullable Integer slot;
     private long state;
     private long appendId;
+    private boolean attempted;
 
     private Progress(long request, Change change, @Nullable Integer slot) {
       this.request = request;
@@ -212,9 +218,22 @@ public final class RequestRecords {
 
     @Override
     public @Nullable Append earlierAppend() {
-      return slot == null || state != APPENDING || appendId != 0
-          ? null
-          : new Append(table.get(slot, SERIES), table.get(slot, NUMBER), table.get(slot, SINCE));
+      if (slot == null || state != APPENDING || appendId != 0) {
+        return null;
+      }
+      long number = table.get(slot, NUMBER);
+      NodeId home = new NodeId((int) (number >>> VERSION_BITS));
+      return new Append(table.get(slot, SERIES), number & VERSION_MASK, table.get(slot, SINCE), home);
+    }
+
+    @Override
+    public void attemptingAt(NodeId home) {
+      if (slot != null && state == APPENDING) {
+        long number = table.get(slot, NUMBER);
+        boolean isOnly = (appendId != 0 && !attempted) || number >>> VERSION_BITS == home.value();
+        table.set(slot, NUMBER, (number & VERSION_MASK) | (isOnly ? (long) home.value() << VERSION_BITS : 0));
+        attempted = true;
+      }
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.regionfs.daemon;
 
+import io.regionfs.model.NodeId;
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -132,7 +133,7 @@ class ResyncTest {
 
   private RequestProgress.Append begin() {
     long version = cluster.metadata().attributes(file.inode).layout().version();
-    return new RequestProgress.Append(42, version, System.nanoTime());
+    return new RequestProgress.Append(42, version, System.nanoTime(), NodeId.NONE);
   }
 
   private void resend(RequestProgress.Append append) {

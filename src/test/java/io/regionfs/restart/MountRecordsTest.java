@@ -1,5 +1,8 @@
 package io.regionfs.restart;
 
+import java.util.Objects;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -100,6 +103,24 @@ class MountRecordsTest {
     long other = records.requests().begin(4, Change.APPEND).appending(1);
     assertThat(AppendIds.laneOf(other)).isNotEqualTo(AppendIds.laneOf(id));
     assertThat(records.requests().begin(2, Change.APPEND).appending(1)).isEqualTo(id);
+  }
+
+  /** A broken turn raises the version, and the home may be the node that has crashed. */
+  @Test
+  void anAppendThatWentToOneHomeIsNowhereElse() throws IOException {
+    NodeId home = new NodeId(7);
+    Layout raised = Layout.plain(home).withVersion(5);
+    for (long request : new long[] {2, 4}) {
+      RequestRecords.Progress progress = records.requests().begin(request, Change.APPEND);
+      long unused = progress.appending(1);
+      progress.attemptingAt(request == 2 ? home : new NodeId(8));
+      progress.attemptingAt(home);
+    }
+    crash();
+    for (long request : new long[] {2, 4}) {
+      var earlier = records.requests().begin(request, Change.APPEND).earlierAppend();
+      assertThat(Objects.requireNonNull(earlier).mayBeElsewhere(raised)).isEqualTo(request == 4);
+    }
   }
 
   @Test
