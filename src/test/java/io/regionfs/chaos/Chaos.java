@@ -118,7 +118,8 @@ public final class Chaos {
   /** What programs held is given back soon after they have ended, and their files are gone. */
   private void checkGrowth(List<Processes.Holding> before)
       throws IOException, InterruptedException, TimeoutException {
-    long end = System.nanoTime() + commands.patience(Duration.ofSeconds(30)).toNanos();
+    // Cached copies of removed files stay until the next audit, which may be 100 s away.
+    long end = System.nanoTime() + commands.patience(Duration.ofSeconds(110)).toNanos();
     processes.trim();
     List<String> growth = processes.growth(before);
     while (!growth.isEmpty() && System.nanoTime() - end < 0) {
