@@ -223,7 +223,8 @@ public final class RequestRecords {
       }
       long number = table.get(slot, NUMBER);
       NodeId home = new NodeId((int) (number >>> VERSION_BITS));
-      return new Append(table.get(slot, SERIES), number & VERSION_MASK, table.get(slot, SINCE), home);
+      return new Append(
+          table.get(slot, SERIES), number & VERSION_MASK, table.get(slot, SINCE), home);
     }
 
     @Override
@@ -231,7 +232,10 @@ public final class RequestRecords {
       if (slot != null && state == APPENDING) {
         long number = table.get(slot, NUMBER);
         boolean isOnly = (appendId != 0 && !attempted) || number >>> VERSION_BITS == home.value();
-        table.set(slot, NUMBER, (number & VERSION_MASK) | (isOnly ? (long) home.value() << VERSION_BITS : 0));
+        table.set(
+            slot,
+            NUMBER,
+            (number & VERSION_MASK) | (isOnly ? (long) home.value() << VERSION_BITS : 0));
         attempted = true;
       }
     }

@@ -1,6 +1,5 @@
 package io.regionfs.daemon;
 
-import io.regionfs.model.NodeId;
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -13,6 +12,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
 import io.regionfs.model.RequestProgress;
 import io.regionfs.testing.TimedOut;
 import io.regionfs.threads.DaemonThreads;

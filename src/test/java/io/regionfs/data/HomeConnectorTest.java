@@ -83,7 +83,20 @@ class HomeConnectorTest {
     NodeId id = new NodeId(wanted);
     ClusterNode node =
         new ClusterNode(
-            id, "", calls.address(), data.address(), true, 0, 0, 0, "", false, false, "", true, false);
+            id,
+            "",
+            calls.address(),
+            data.address(),
+            true,
+            0,
+            0,
+            0,
+            "",
+            false,
+            false,
+            "",
+            true,
+            false);
     Metadata metadata =
         (Metadata)
             Proxy.newProxyInstance(

@@ -1,19 +1,19 @@
 package io.regionfs.restart;
 
-import java.util.Objects;
-import io.regionfs.model.Layout;
-import io.regionfs.model.NodeId;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.model.AppendIds;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.LockRanges;
+import io.regionfs.model.NodeId;
 import io.regionfs.model.RequestProgress;
 import io.regionfs.model.RequestProgress.Change;
 import io.regionfs.restart.RequestRecords.Outcome;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
