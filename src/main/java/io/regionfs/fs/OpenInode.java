@@ -15,7 +15,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -424,12 +423,11 @@ final class OpenInode {
    * passed through.
    *
    * @param writeOnly see {@link OpenRegion#passThrough}
-   * @param reserves see there too
    */
-  @Nullable BackingFile backing(boolean writeOnly, BooleanSupplier reserves) {
+  @Nullable BackingFile backing(boolean writeOnly) {
     lock.lock();
     try {
-      return opens == 0 ? null : region.passThrough(writes > 0, writeOnly, reserves);
+      return opens == 0 ? null : region.passThrough(writes > 0, writeOnly);
     } finally {
       lock.unlock();
     }

@@ -16,7 +16,6 @@ import java.time.Instant;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -346,9 +345,8 @@ final class OpenRegion {
    * @param write whether programs have the file open for writing
    * @param writeOnly whether the open that asks can neither read nor map the file. It then loses
    *     only speed without passthrough
-   * @param reserves whether that open is only for fallocate(2), which may need several hosts
    */
-  @Nullable BackingFile passThrough(boolean write, boolean writeOnly, BooleanSupplier reserves) {
+  @Nullable BackingFile passThrough(boolean write, boolean writeOnly) {
     if (!passingDecided) {
       try {
         passed =
@@ -356,7 +354,6 @@ final class OpenRegion {
                     && !(write
                         && metadata.evictions().isEvictable(id)) // the kernel would not evict
                     && !(writeOnly && regions.isSoonOutgrown())
-                    && !reserves.getAsBoolean()
                     && policy.hasDescriptor()
                 ? backingFile()
                 : null;

@@ -3,7 +3,6 @@ package io.regionfs.fs;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Descriptors;
-import io.regionfs.posix.Processes;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
@@ -76,15 +75,6 @@ final class PassthroughPolicy {
   boolean allows(NodeId home, boolean write, boolean hasRoomToGrow) {
     boolean full = !hasRoomToGrow || (wasFull && System.nanoTime() - fullAt < FULL_NANOS);
     return wanted && usable && home.equals(self) && !(write && full);
-  }
-
-  /**
-   * Whether a thread opens a file as fallocate(1) does. That program gains nothing by passthrough,
-   * with which the file could not outgrow this host. The kernel cannot end the passthrough of an
-   * open file, so it is too late when the request for the memory comes.
-   */
-  static boolean onlyReserves(OpenFlags flags, int thread) {
-    return flags.read() && flags.write() && Processes.nameOf(thread).equals("fallocate");
   }
 
   /** A sealed file may have a cached replica here, whatever its home is. */

@@ -37,7 +37,6 @@ final class RegionFile implements OpenFile {
   private final ExportedFiles exporters;
   private final SmallFiles.Reader small;
   private final ExportedFiles.@Nullable Writer writer;
-  private final int opener;
 
   /**
    * {@link #close} also closes the hold.
@@ -54,7 +53,6 @@ final class RegionFile implements OpenFile {
       int opener) {
     this.small = smallFiles.new Reader(hold.inode().id());
     this.exporters = exporters;
-    this.opener = opener;
     this.writer = flags.write() ? exporters.opened(hold.inode().id(), opener) : null;
     this.hold = hold;
     this.flags = flags;
@@ -276,7 +274,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public @Nullable BackingFile backing() {
-    return hold.inode().backing(!flags.read(), () -> PassthroughPolicy.onlyReserves(flags, opener));
+    return hold.inode().backing(!flags.read());
   }
 
   @Override

@@ -97,13 +97,4 @@ public final class Processes {
   private static String read(String process, String file) throws IOException {
     return Files.readString(Path.of("/proc", process, file), StandardCharsets.ISO_8859_1);
   }
-
-  /** The name of a thread, usually that of its program; empty if this process does not see it. */
-  public static String nameOf(int thread) {
-    try {
-      return read(Integer.toString(thread), "comm").strip();
-    } catch (IOException e) {
-      return "";
-    }
-  }
 }

@@ -42,18 +42,6 @@ class GrowthIT extends SharedCluster {
   }
 
   @Test
-  void fallocateReservesMoreThanOneHostHas() throws Exception {
-    Path file = cluster.mnt(1).resolve("reserved");
-    Shell.await(
-        "the memory is free", () -> cluster.counter(1, "capacity", "clusterUsedBytes") == 0);
-
-    cluster.exec(1, "fallocate", "-l", "100M", file).succeeded();
-
-    assertThat(cluster.exec(2, "stat", "-c", "%s %b", file).out().strip())
-        .isEqualTo((100 << 20) + " " + (100 << 11));
-  }
-
-  @Test
   void aFileGoesOnWhereThereIsRoom() throws Exception {
     write(1, "first", 50);
     write(1, "second", 40);
