@@ -4,10 +4,10 @@ import io.regionfs.data.ExposureMap.Entry;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.ChangeWord;
 import io.regionfs.verbs.Batch;
-import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.TransferException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -264,17 +264,16 @@ public final class MemoryBatch {
    * Hands an operation to the device. It may consist of several parts. If the device's batch is
    * full, this method carries it out first.
    */
-  void post(ExposureMap map, int operation, Way way) throws TransferException {
+  void post(ExposureMap map, int operation, Pace pace, Duration deadline) throws TransferException {
     long end = ends[operation];
     long position = offsets[operation];
     int index = map.firstEndingAfter(position);
     while (position < end) {
       Entry entry = map.get(index);
-      long stop = way.pace.pieceEnd(position, Math.min(end, entry.end()));
+      long stop = pace.pieceEnd(position, Math.min(end, entry.end()));
       index += stop == entry.end() ? 1 : 0;
-      if (device.size() >= Batch.MAX_OPERATIONS - 1
-          || way.pace.exceeds(deviceBytes, stop - position)) {
-        execute(way);
+      if (device.size() >= Batch.MAX_OPERATIONS - 1 || pace.exceeds(deviceBytes, stop - position)) {
+        execute(pace, deadline);
         clearDevice();
       }
       deviceBytes += stop - position;
@@ -312,19 +311,17 @@ public final class MemoryBatch {
         2 * Long.BYTES);
   }
 
-  /** Where the device's batches go, and how long each may take. */
-  record Way(Connection connection, Pace pace, Duration deadline) {}
-
-  void execute(Way way) throws TransferException {
+  /** Executes what was posted, over the connection of {@link #begin}. */
+  void execute(Pace pace, Duration deadline) throws TransferException {
     if (device.size() > 0) {
       boolean wasPosted = isPosted;
       isPosted = true;
-      long start = way.pace.start();
+      long start = pace.start();
       try {
-        way.connection.executeUninterruptibly(device, way.deadline);
-        way.pace.onDone(start, deviceBytes);
+        Objects.requireNonNull(used).connection().executeUninterruptibly(device, deadline);
+        pace.onDone(start, deviceBytes);
       } catch (TransferException e) {
-        way.pace.onFailure(e);
+        pace.onFailure(e);
         isPosted = wasPosted || e.mayHaveBegun();
         throw e;
       }

@@ -45,7 +45,11 @@ public final class RemoteMemory implements AutoCloseable {
   private static final int DEADLINES = 32;
 
   /** What is known over one connection. The map ends at the size. */
-  private record View(RemoteRegion remote, RemoteRegionState region, ExposureMap known) {}
+  private record View(RemoteRegion remote, RemoteRegionState region, ExposureMap known) {
+    Pace pace() {
+      return remote.transfers().pace();
+    }
+  }
 
   private final InodeId inode;
   private final LayoutRegion file;
@@ -295,22 +299,23 @@ public final class RemoteMemory implements AutoCloseable {
     long now = System.currentTimeMillis();
     boolean stamps = batch.changes() && now != stampedMillis;
     try {
-      MemoryBatch.Way way = way(at, batch);
+      Pace pace = at.pace();
+      Duration deadline = deadline(batch);
       for (int i = 0; i < batch.size(); i++) {
         if (byCall && batch.isAtomic(i)) {
-          batch.execute(way);
+          batch.execute(pace, deadline);
           batch.begin(link);
           batch.old(i, changeByCall(at.remote, batch, i, called));
           called = true;
         } else {
-          batch.post(at.known, i, way);
+          batch.post(at.known, i, pace, deadline);
         }
       }
       if (stamps) {
         long nanos = TimeUnit.MILLISECONDS.toNanos(now);
         batch.postTimes(at.region, Slot.after(at.region.ctimeNanos(), nanos));
       }
-      batch.execute(way);
+      batch.execute(pace, deadline);
     } catch (TransferException e) {
       boolean isRefused = batch.size() == 1 && e.reason() == Reason.REMOTE_ACCESS;
       boolean isOneSided = batch.hasAtomics() && !byCall;
@@ -331,12 +336,9 @@ public final class RemoteMemory implements AutoCloseable {
     homes.traffic().oneSided().written(batch.bytesWritten());
   }
 
-  private MemoryBatch.Way way(View at, MemoryBatch batch) {
+  private Duration deadline(MemoryBatch batch) {
     long bytes = batch.bytesRead() + batch.bytesWritten();
-    return new MemoryBatch.Way(
-        at.region.link().connection(),
-        at.remote.transfers().pace(),
-        deadlines[Math.min(DEADLINES - 1, Long.SIZE - Long.numberOfLeadingZeros(bytes))]);
+    return deadlines[Math.min(DEADLINES - 1, Long.SIZE - Long.numberOfLeadingZeros(bytes))];
   }
 
   /** The home does this once, even if the call is repeated. */
@@ -359,8 +361,8 @@ public final class RemoteMemory implements AutoCloseable {
     for (int i = 0; i < batch.size(); i++) {
       if (batch.isCoveredBy(at.known, i)) {
         batch.begin(link);
-        batch.post(at.known, i, way(at, batch));
-        batch.execute(way(at, batch));
+        batch.post(at.known, i, at.pace(), deadline(batch));
+        batch.execute(at.pace(), deadline(batch));
         continue;
       }
       if (batch.changes(i)) {

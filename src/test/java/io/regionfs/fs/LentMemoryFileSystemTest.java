@@ -79,7 +79,7 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
             new Class<?>[] {Fabric.class},
             (proxy, method, args) ->
                 switch (method.getName()) {
-                  case "register" -> registered((Long) args[0], (Long) args[1]);
+                  case "register", "registerResident" -> registered((Long) args[0], (Long) args[1]);
                   case "limits" -> LIMITS;
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
