@@ -85,7 +85,7 @@ class DelegationsTest {
   /** Every command that has a field for an inode, with this one in it. */
   private static List<Operation> commandsOn(long inode) {
     List<Operation> all = new ArrayList<>();
-    for (FieldDescriptor kind : Operation.getDescriptor().getFields()) {
+    for (FieldDescriptor kind : Operation.getDescriptor().getOneofs().get(0).getFields()) {
       if (kind.getJavaType() == FieldDescriptor.JavaType.MESSAGE) {
         Message.Builder command = Operation.newBuilder().newBuilderForField(kind);
         FieldDescriptor field = kind.getMessageType().findFieldByName("inode");
