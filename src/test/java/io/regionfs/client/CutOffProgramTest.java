@@ -150,7 +150,7 @@ class CutOffProgramTest implements Membership.Listener {
 
   private static boolean isPausing(Thread thread) {
     return List.of(thread.getStackTrace()).stream()
-        .anyMatch(frame -> frame.getMethodName().equals("pauseAfter"));
+        .anyMatch(frame -> frame.getMethodName().matches("pause(After)?"));
   }
 
   @Test
