@@ -247,7 +247,8 @@ final class HostShare {
     }
   }
 
-  private boolean isGuard() {
+  /** Waits for {@link #end}, which removes the guard's file before it has removed all. */
+  private synchronized boolean isGuard() {
     return Files.exists(guardFile());
   }
 
