@@ -1,5 +1,9 @@
 package io.regionfs.fuse;
 
+import java.util.concurrent.locks.LockSupport;
+import io.regionfs.posix.LibC;
+import io.regionfs.fuse.protocol.RequestLayout.Handle;
+import io.regionfs.fuse.protocol.RequestLayout.Write;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.SetAttr;
 import java.util.Map;
@@ -19,34 +23,70 @@ import java.util.concurrent.ConcurrentHashMap;
  *
  * <p>A plain write is undone in the same way if a cached descriptor has got O_DIRECT later.
  *
+ * <p>The node may not be allowed to see the system call. After a failed write with O_DIRECT, it then
+ * refuses the request: the kernel ignores that, and a program can call ftruncate again.
+ *
  * <p>Thread-safe. Source: fuse_direct_IO in fs/fuse/file.c.
  */
 final class FailedWrites {
-  /** By thread: the handle of its last write that failed. */
-  private final Map<Integer, Long> handles = new ConcurrentHashMap<>();
+  private static final int MOST_LOOKS = 1000;
+  private static final long LOOK_NANOS = 100_000;
+
+  /** Who wants a file to have another size. */
+  enum Author {
+    PROGRAM,
+    KERNEL,
+    UNKNOWN
+  }
+
+  private record Failure(long handle, boolean direct) {}
+
+  /** By thread: its last write that failed. */
+  private final Map<Integer, Failure> failures = new ConcurrentHashMap<>();
 
   /** Called before the thread gets the error. */
-  void failed(int thread, long handle) {
-    handles.put(thread, handle);
+  void failed(Request write) {
+    boolean direct = (write.int32(Write.OPEN_FLAGS) & LibC.O_DIRECT) != 0;
+    failures.put(write.thread(), new Failure(write.int64(Handle.HANDLE), direct));
   }
 
   /** Called when the handle is released. */
   void released(long handle) {
-    if (!handles.isEmpty()) {
-      handles.values().removeIf(failed -> failed == handle);
+    if (!failures.isEmpty()) {
+      failures.values().removeIf(failure -> failure.handle == handle);
     }
   }
 
-  /** Whether this request to change attributes only undoes a write that failed. */
-  boolean isUndoneBy(Request setattr) {
+  /** The kernel, if this request to change attributes only undoes a write that failed. */
+  Author authorOf(Request setattr) {
     int wanted = SetAttr.HAS_SIZE | SetAttr.HAS_HANDLE;
     if ((setattr.int32(SetAttr.VALID) & wanted) != wanted) {
-      return false;
+      return Author.PROGRAM;
     }
     int thread = setattr.thread();
-    boolean failed = handles.remove(thread, setattr.int64(SetAttr.HANDLE));
-    long call = SystemCall.of(thread).number();
-    return call == SystemCall.IO_SUBMIT
-        || (failed && (call == SystemCall.IO_URING_ENTER || SystemCall.isWrite(call)));
+    Failure last = failures.get(thread);
+    if (last == null || last.handle != setattr.int64(SetAttr.HANDLE)) {
+      return SystemCall.of(thread).number() == SystemCall.IO_SUBMIT
+          ? Author.KERNEL
+          : Author.PROGRAM;
+    }
+    failures.remove(thread);
+    long call = onceAsleep(thread).number();
+    if (call == SystemCall.IO_SUBMIT
+        || call == SystemCall.IO_URING_ENTER
+        || SystemCall.isWrite(call)) {
+      return Author.KERNEL;
+    }
+    return call < 0 && last.direct ? Author.UNKNOWN : Author.PROGRAM;
+  }
+
+  /** The request may be here before its thread has begun to wait for the answer. */
+  private static SystemCall onceAsleep(int thread) {
+    SystemCall call = SystemCall.of(thread);
+    for (int looks = 1; call.equals(SystemCall.UNKNOWN) && looks < MOST_LOOKS; looks++) {
+      LockSupport.parkNanos(LOOK_NANOS);
+      call = SystemCall.of(thread);
+    }
+    return call;
   }
 }

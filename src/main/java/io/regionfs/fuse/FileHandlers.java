@@ -360,7 +360,7 @@ final class FileHandlers implements AutoCloseable {
       opened.written(offset + length);
       opened.afterDirectWrite(offset, reach);
       if (!written) {
-        failedWrites.failed(in.thread(), in.int64(Handle.HANDLE));
+        failedWrites.failed(in);
       }
       if (!written && wentThroughPages(opened, in.int32(Write.WRITE_FLAGS))) {
         // Mappings have the refused bytes. They must not count as stores, and have to go.

@@ -1,5 +1,8 @@
 package io.regionfs.fuse;
 
+import io.regionfs.model.FsException;
+import io.regionfs.model.Errno;
+import io.regionfs.fuse.FailedWrites.Author;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
@@ -87,10 +90,15 @@ final class InodeHandlers {
    * @param truncated the open file of ftruncate(2); null for other calls
    */
   void setattr(Request in, Reply out, @Nullable OpenFile truncated) {
+    Author author = caches.isRefreshing(in.thread()) ? Author.KERNEL : failedWrites.authorOf(in);
     Attributes attributes =
-        caches.isRefreshing(in.thread()) || failedWrites.isUndoneBy(in)
-            ? fileSystem.attributes(in.node())
-            : set(in, truncated);
+        author == Author.PROGRAM ? set(in, truncated) : fileSystem.attributes(in.node());
+    if (author == Author.UNKNOWN && attributes.size() != in.offset(SetAttr.SIZE)) {
+      throw new FsException(
+          Errno.EIO,
+          "file %s is not truncated: after a failed write, the request may be the kernel's own"
+              .formatted(in.node()));
+    }
     if (has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE)) {
       caches.pageCache().resized(in.node(), attributes.size());
     }

@@ -1,7 +1,6 @@
 package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import java.io.IOException;
 import java.io.OutputStream;
@@ -67,9 +66,6 @@ class PageCacheIT extends SharedCluster {
   @ParameterizedTest
   @ValueSource(strings = {"failed_direct_write", "failed_cached_write"})
   void aFailedWriteChangesNothing(String program) throws Exception {
-    assumeThat(program.contains("cached") || Files.exists(Path.of("/proc/self/syscall")))
-        .as("the kernel shows system calls, which User Mode Linux does not")
-        .isTrue();
     run(program);
   }
 
