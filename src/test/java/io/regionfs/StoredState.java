@@ -7,25 +7,41 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Objects;
 
-/**
- * What a mount of the first release left on its host, with its files open and locked, when it was
- * killed. Each later release opens it.
- *
- * <pre>
- *   log/       the metadata service's directory: no snapshot yet, 128 entries of the log
- *   snapshot/  the same after a snapshot and 12 more entries
- *   memory/    what the node lent
- * </pre>
- */
-public final class StoredState {
-  private static final String ARCHIVE = "/format-1/state.tar.gz";
+/** What released versions have left on a disk when they were killed. Each later one opens it. */
+public enum StoredState {
+  /**
+   * Of a mount of the first release, with its files open and locked.
+   *
+   * <pre>
+   *   log/       the metadata service's directory: no snapshot yet, 128 entries of the log
+   *   snapshot/  the same after a snapshot and 12 more entries
+   *   memory/    what the node lent
+   * </pre>
+   */
+  FIRST_RELEASE("/format-1/state.tar.gz"),
 
-  private StoredState() {}
+  /**
+   * Of the metadata service of commit 1f25d6e7, with three hosts of which one was lost. They have
+   * used copies, stripes, spill-over, moves, seals, quotas, eviction, a cache, locks, and delegated
+   * directories with and without copies.
+   *
+   * <pre>
+   *   log/      the service's directory: no snapshot yet, 236 commands
+   *   snapshot  a file with the snapshot that this version made of the same state
+   * </pre>
+   */
+  RELEASE_0_3_0("/release-0.3.0/state.tar.gz");
+
+  private final String resource;
+
+  StoredState(String resource) {
+    this.resource = resource;
+  }
 
   /** Puts it into an empty directory, holes as holes. */
-  public static void unpack(Path directory) throws IOException, InterruptedException {
+  public void unpack(Path directory) throws IOException, InterruptedException {
     Path archive =
-        Path.of(Objects.requireNonNull(StoredState.class.getResource(ARCHIVE)).getPath());
+        Path.of(Objects.requireNonNull(StoredState.class.getResource(resource)).getPath());
     Process tar =
         new ProcessBuilder("tar", "-xzf", archive.toString(), "-C", directory.toString())
             .redirectErrorStream(true)

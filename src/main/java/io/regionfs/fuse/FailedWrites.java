@@ -1,13 +1,13 @@
 package io.regionfs.fuse;
 
-import java.util.concurrent.locks.LockSupport;
-import io.regionfs.posix.LibC;
-import io.regionfs.fuse.protocol.RequestLayout.Handle;
-import io.regionfs.fuse.protocol.RequestLayout.Write;
 import io.regionfs.fuse.protocol.Request;
+import io.regionfs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fuse.protocol.RequestLayout.SetAttr;
+import io.regionfs.fuse.protocol.RequestLayout.Write;
+import io.regionfs.posix.LibC;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * Recognizes the SETATTR request with which the kernel undoes a failed asynchronous write. If the
@@ -23,8 +23,8 @@ import java.util.concurrent.ConcurrentHashMap;
  *
  * <p>A plain write is undone in the same way if a cached descriptor has got O_DIRECT later.
  *
- * <p>The node may not be allowed to see the system call. After a failed write with O_DIRECT, it then
- * refuses the request: the kernel ignores that, and a program can call ftruncate again.
+ * <p>The node may not be allowed to see the system call. After a failed write with O_DIRECT, it
+ * then refuses the request: the kernel ignores that, and a program can call ftruncate again.
  *
  * <p>Thread-safe. Source: fuse_direct_IO in fs/fuse/file.c.
  */

@@ -1,10 +1,8 @@
 package io.regionfs.fuse;
 
-import io.regionfs.model.FsException;
-import io.regionfs.model.Errno;
-import io.regionfs.fuse.FailedWrites.Author;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.fuse.FailedWrites.Author;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.protocol.Reply;
@@ -18,6 +16,8 @@ import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.AttributeChange.TimeChange;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.util.function.ObjLongConsumer;

@@ -33,7 +33,7 @@ class StoredMemoryTest {
   @BeforeEach
   void unpack() throws IOException, InterruptedException {
     directory = LentMemoryFixture.newDirectory();
-    StoredState.unpack(directory);
+    StoredState.FIRST_RELEASE.unpack(directory);
   }
 
   @AfterEach

@@ -22,6 +22,7 @@ import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,12 +34,14 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Today's metadata service on what that of the first release has written. */
+/** Today's metadata service on what that of earlier releases has written. */
 class StoredStateTest {
   /** Of all names, attributes, opens, locks, members and answers, as the first release had them. */
   private static final long FINGERPRINT_OF_LOG = 0x3138209cc0a93bf2L;
 
   private static final long FINGERPRINT_OF_SNAPSHOT = 0x2e18316811ea3a4L;
+
+  private static final long FINGERPRINT_OF_0_3_0 = 0x20bf0906ea6fcaf2L;
 
   private static final long EXPORTED = 35;
   private static final long UNLINKED = 36;
@@ -48,7 +51,7 @@ class StoredStateTest {
 
   @BeforeEach
   void unpack() throws IOException, InterruptedException {
-    StoredState.unpack(directory);
+    StoredState.FIRST_RELEASE.unpack(directory);
   }
 
   /** Opens a replica's directory, and looks at its state when it leads. */
@@ -86,6 +89,18 @@ class StoredStateTest {
   void theSnapshotAndWhatFollowsGiveWhatTheyGave() throws Exception {
     String tree = expected("snapshot");
     open("snapshot", state -> check(state, FINGERPRINT_OF_SNAPSHOT, tree));
+  }
+
+  @Test
+  void theLogAndTheSnapshotOfTheThirdReleaseGiveWhatTheyGave() throws Exception {
+    Path stored = Files.createDirectory(directory.resolve("0.3.0"));
+    StoredState.RELEASE_0_3_0.unpack(stored);
+    Replica restored = new Replica();
+    try (InputStream snapshot = Files.newInputStream(stored.resolve("snapshot"))) {
+      restored.restore(snapshot);
+    }
+    assertThat(restored.<Long>read(Namespace::fingerprint)).isEqualTo(FINGERPRINT_OF_0_3_0);
+    open("0.3.0/log", state -> assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_3_0));
   }
 
   private interface LogUser {
