@@ -11,17 +11,20 @@ import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 
 /**
- * The format of a file with secrets: one per line, of 64 hexadecimal digits. In the file of a
- * read-only host, each has the word read-only before it. Empty lines and those that begin with #
- * are ignored. Editors may have added a byte order mark, spaces or carriage returns.
+ * The format of a file with secrets: one per line, of 32 bytes in hexadecimal or base64. In the
+ * file of a read-only host, each has the word read-only before it. Empty lines and those that begin
+ * with # are ignored. Editors may have added a byte order mark, spaces or carriage returns.
  */
 public final class SecretFile {
   private static final int SECRET_BYTES = 32;
+  private static final String HEXADECIMAL = "[0-9a-fA-F]{64}";
+  private static final String BASE64 = "[A-Za-z0-9+/]{43}=";
   private static final int MOST_SECRETS = 4;
   private static final int MOST_BYTES = 64 << 10;
   private static final String READ_ONLY = "read-only";
@@ -134,15 +137,18 @@ public final class SecretFile {
         word = word.substring(READ_ONLY.length()).strip();
         readOnly++;
       }
-      if (word.length() != 2 * SECRET_BYTES || !word.matches("[0-9a-fA-F]+")) {
+      if (word.matches(HEXADECIMAL)) {
+        secrets.add(HexFormat.of().parseHex(word));
+      } else if (word.matches(BASE64)) {
+        secrets.add(Base64.getDecoder().decode(word));
+      } else {
         throw new IOException(
             "line "
                 + number
                 + " of the secret file "
                 + file
-                + " is no secret of 64 hexadecimal digits, as 'regionfs secret new' writes it");
+                + " is no secret of 64 hexadecimal digits, as 'regionfs secret new' writes it, nor one of 32 bytes in base64");
       }
-      secrets.add(HexFormat.of().parseHex(word));
     }
     if (secrets.isEmpty() || secrets.size() > MOST_SECRETS) {
       throw new IOException(

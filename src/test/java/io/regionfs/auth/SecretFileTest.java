@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
+import java.util.Base64;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -66,6 +67,7 @@ class SecretFileTest {
     for (String text :
         new String[] {
           ONE + "\n\n",
+          Base64.getEncoder().encodeToString(bare) + "\n",
           "\ufeff" + ONE + "\r\n",
           "# old\r\n\r\n  " + ONE.toUpperCase(java.util.Locale.ROOT) + " \t\r\n",
           "\ufeff# mine\r" + ONE
@@ -83,6 +85,8 @@ class SecretFileTest {
     isRefused("0 secrets");
     has("# comment\n" + ONE.substring(1) + "\n", StandardCharsets.UTF_8);
     isRefused("line 2");
+    has(Base64.getEncoder().encodeToString(new byte[31]), StandardCharsets.UTF_8);
+    isRefused("32 bytes in base64");
     has("password\n", StandardCharsets.UTF_8);
     isRefused("64 hexadecimal digits");
     has((ONE + "\n").repeat(5), StandardCharsets.UTF_8);
