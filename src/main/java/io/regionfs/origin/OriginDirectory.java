@@ -180,7 +180,9 @@ final class OriginDirectory {
     }
     int shown = modes.withinAcl(directory, name, stat);
     int mode = guarded ? modes.withinServer(directory, name, stat, shown) : shown;
-    return new Found(stat, new Rights(owner, stat.gid(), mode), "", mode != shown);
+    boolean refused = guarded && owner != reader.uid() && !modes.admitsOwner(directory, name, stat);
+    Rights rights = new Rights(refused ? reader.uid() : owner, stat.gid(), mode);
+    return new Found(stat, rights, "", refused || mode != shown);
   }
 
   /**

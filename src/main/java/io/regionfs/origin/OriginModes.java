@@ -54,21 +54,34 @@ record OriginModes(Filesystems filesystems) {
     int file = FilesAt.open(directory, name, FilesAt.O_PATH | FilesAt.O_NOFOLLOW, 0);
     try {
       return (mode & Rights.OWNER_BITS)
-          | granted(file, stat.gid(), mode >> 3 & 7) << 3
-          | granted(file, STRANGER, mode & 7);
+          | granted(file, Credentials.of(STRANGER, stat.gid()), mode >> 3 & 7) << 3
+          | granted(file, Credentials.of(STRANGER, STRANGER), mode & 7);
     } finally {
       LibC.INSTANCE.close(file);
     }
   }
 
-  private static int granted(int file, int group, int bits) {
-    Credentials stranger = Credentials.of(STRANGER, group);
-    if (bits == 0 || !ActingUser.canBe(stranger)) {
+  /** Whether no server refuses the file's owner what the mode permits. */
+  boolean admitsOwner(int directory, String name, FileStat stat) throws IOException {
+    if (!filesystems.serverDecides(stat)) {
+      return true;
+    }
+    int bits = stat.mode() >> 6 & 7;
+    int file = FilesAt.open(directory, name, FilesAt.O_PATH | FilesAt.O_NOFOLLOW, 0);
+    try {
+      return granted(file, Credentials.of(stat.uid(), stat.gid()), bits) == bits;
+    } finally {
+      LibC.INSTANCE.close(file);
+    }
+  }
+
+  private static int granted(int file, Credentials user, int bits) {
+    if (bits == 0 || !ActingUser.canBe(user)) {
       return 0;
     }
     try {
       int granted =
-          ActingUser.as(stranger, () -> granted(file, bits & READ) | granted(file, bits & EXECUTE));
+          ActingUser.as(user, () -> granted(file, bits & READ) | granted(file, bits & EXECUTE));
       return granted == (bits & (READ | EXECUTE)) ? bits : granted;
     } catch (IOException e) {
       return 0; // this user namespace has no such user

@@ -163,7 +163,7 @@ class RealOriginsIT {
   @Test
   void aPrivateRcloneMountStaysPrivateAndItsHangEndsWithTheTimeout() throws Exception {
     sh("for i in $(seq 12); do echo $i >served/$i; done");
-    Process server = mountRclone("--read-only");
+    Process server = mountRclone("--uid=1234"); // the owner is refused like anybody else
     assertThat(add().err()).contains("--share");
     assertThat(readAs(1234, "mnt/cache/1").err()).contains("Permission denied");
     Path impatient = mounts.newMountPoint("impatient");
