@@ -16,6 +16,7 @@ import io.regionfs.posix.TerminalText;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -66,7 +67,8 @@ final class ReplicaArguments {
     }
     HostMessages.Hosts cluster = node.control().ask(ControlCommand.HOSTS);
     List<HostMessages.Host> hosts = hosts(node, cluster);
-    List<ReplicaRun.File> files = files(found, cluster.self() != null);
+    List<String> denied = new ArrayList<>();
+    List<ReplicaRun.File> files = files(found, cluster.self() != null, denied::add);
     long total = hosts.size() * files.stream().mapToLong(ReplicaRun.File::size).sum();
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
     List<ReplicaRun.Result> results;
@@ -79,7 +81,14 @@ final class ReplicaArguments {
                           () -> Sizes.format(bytes) + " of " + Sizes.format(total) + " " + done));
     }
     json.print(new Results(results), out -> results.forEach(one -> out.println(line(one, done))));
+    denied.forEach(path -> err.println(TerminalText.escape(path + ": permission denied")));
     checkFailures(results, err, done);
+    if (!denied.isEmpty()) {
+      throw new CommandException(
+          "left out "
+              + Counts.of(denied.size(), "directory", "directories")
+              + " that you may not read");
+    }
     return Main.DONE;
   }
 
@@ -112,8 +121,10 @@ final class ReplicaArguments {
 
   /**
    * @param checked whether the node checks this user's rights, by the paths
+   * @param denied is told of each directory that is left out for these rights
    */
-  private static List<ReplicaRun.File> files(List<MountedPath> paths, boolean checked) {
+  private static List<ReplicaRun.File> files(
+      List<MountedPath> paths, boolean checked, Consumer<String> denied) {
     Map<Long, ReplicaRun.File> files = new LinkedHashMap<>();
     Consumer<ReplicaRun.File> add = file -> files.putIfAbsent(file.inode(), file);
     for (MountedPath path : paths) {
@@ -121,7 +132,7 @@ final class ReplicaArguments {
       int prefix = NativeText.of(path.path().toString()).length();
       if (Files.isDirectory(path.path())) {
         path.tree()
-            .forEach(
+            .forEachInode(
                 found -> {
                   FileMessages.Entry entry = found.entry();
                   if (entry.isFile()) {
@@ -130,7 +141,8 @@ final class ReplicaArguments {
                         new ReplicaRun.File(
                             found.shownPath(), inMount, entry.inode(), entry.size()));
                   }
-                });
+                },
+                denied);
       } else {
         long size = path.path().toFile().length();
         add.accept(new ReplicaRun.File(path.path().toString(), top, path.inode(), size));

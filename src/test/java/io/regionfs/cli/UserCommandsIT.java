@@ -145,6 +145,11 @@ class UserCommandsIT {
     Path secret = mnt.resolve("homes/secret-home/d");
     mounts.shell.run("chmod", "600", secret).succeeded();
     assertThat(asUser(mounts, "prefetch", secret).err()).contains("you may not read it");
+    mounts.shell.run("mkdir", "-m", "700", mnt.resolve("homes/mine/of-root")).succeeded();
+    Shell.Result partial = asUser(mounts, "prefetch", mnt.resolve("homes/mine"));
+    assertThat(partial.out()).as("what the user can read").containsPattern("mnt: [1-9]");
+    assertThat(partial.err()).contains("of-root: permission denied");
+    assertThat(partial.exit()).isOne();
     asUser(mounts, "cache", "remove", cache).succeeded();
     assertThat(cache).doesNotExist();
   }
