@@ -69,6 +69,12 @@ class UpIT {
       assertThat(refused.exit()).isOne();
       assertThat(refused.err()).contains("cannot write", "large", "stays up with its files");
 
+      String withoutSsh =
+          "printf 'Host gpu04\\nPort 1\\nHost *\\nInclude /etc/ssh/ssh_config\\n' >config\n";
+      assertThat(
+              hosts.on("login", withoutSsh + down + "--ssh-config config --stage-out early").err())
+          .contains("gpu04: its programs can still write", "stays up with its files");
+
       assertThat(hosts.on("login", down + "--stage-out out").succeeded().err())
           .contains("copied 28 files", "on 4 hosts", "cache is a cache, and is left out");
       assertThat(hosts.traces()).isEmpty();
@@ -117,10 +123,13 @@ class UpIT {
                   + """
                   as_guest sh -c 'exec 3>/mnt/r/out/log; echo $$ >job/pid; exec sleep 600' >/dev/null 2>&1 &
                   until [ -s job/pid ]; do sleep 0.1; done
-                  as_guest regionfs down /mnt/r; code=$?; kill "$(cat job/pid)"; exit $code""");
+                  as_guest mkdir -m 0 /mnt/r/out/closed
+                  as_guest regionfs down /mnt/r; code=$?; kill "$(cat job/pid)"; as_guest rmdir /mnt/r/out/closed; exit $code""");
       assertThat(refused.exit()).isOne();
       assertThat(refused.err())
-          .contains("is in use by process", "(sleep)", "still open for writing", "stays up");
+          .contains("is in use by process", "(sleep)", "still open for writing", "stays up")
+          .containsPattern("cannot list .*closed");
+      assertThat(hosts.shared.resolve("job/out/log")).as("what could be listed").exists();
 
       Shell.Result saved =
           hosts.on(
@@ -221,7 +230,7 @@ class UpIT {
   }
 
   @Test
-  void aHostWhoseConnectionBreaksLeavesItsFilesToTheOthers() throws Exception {
+  void aHostWhoseConnectionBreaksLeavesItsFilesToTheOthersAndLaterOnesAreNamed() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       String run =
           """
@@ -229,10 +238,16 @@ class UpIT {
           ssh gpu02 'echo kept >/mnt/r/file'
           kill $(ps -o pid=,args= --ppid $PPID | awk '/ssh .*gpu02/ { print $1 }')
           while ssh gpu02 'ls -d /tmp/regionfs-up-*' >/dev/null 2>&1; do sleep 0.5; done
-          ssh gpu01 cat /mnt/r/file
+          ssh gpu02 'echo late >/mnt/r/stray'
           END
-          regionfs run /mnt/r --hosts gpu01,gpu02 --memory 32M -- sh command 2>&1""";
-      assertThat(hosts.on("login", run).succeeded().out()).contains("gpu02 leaves", "kept\n");
+          regionfs run /mnt/r --hosts gpu01,gpu02 --memory 32M --stage-out out -- sh command""";
+      Shell.Result result = hosts.on("login", run);
+      assertThat(result.err())
+          .contains("gpu02 leaves", "gpu02: files such as /mnt/r/stray")
+          .doesNotContain("stays up");
+      assertThat(result.exit()).isOne();
+      assertThat(hosts.shared.resolve("out/file")).hasContent("kept");
+      hosts.on("gpu02", "rm /mnt/r/stray").succeeded();
       hosts.awaitNoTraces();
     }
   }

@@ -189,7 +189,7 @@ public final class DownCommand implements Callable<Integer> {
       return new Report(plan.mountPoint(), members, false, target, from, lost);
     }
     if (target != null) {
-      stageOut(plan, Path.of(target), running, survey.mounted(members), agents);
+      stageOut(plan, Path.of(target), survey, agents);
     } else if (!lost.equals(NONE)) {
       confirm(text(lost) + " in " + plan.mountPoint() + " will be lost", agents.reporter());
     }
@@ -201,6 +201,9 @@ public final class DownCommand implements Callable<Integer> {
       throw new CommandException(
           "%s is down, except on %s: run 'regionfs down --discard' again when that is mended"
               .formatted(plan.mountPoint(), Reporter.some(failures.keySet())));
+    }
+    if (target != null) {
+      StageOut.checkMountPoints(agents, plan, survey.found().keySet());
     }
     return new Report(plan.mountPoint(), members, true, target, from, lost);
   }
@@ -217,14 +220,16 @@ public final class DownCommand implements Callable<Integer> {
         .orElse(UNKNOWN);
   }
 
-  private static void stageOut(
-      ClusterPlan plan, Path target, List<String> running, List<String> mounted, Agents agents)
+  private static void stageOut(ClusterPlan plan, Path target, Survey survey, Agents agents)
       throws InterruptedException {
+    List<String> members = survey.hostsOf(plan.id());
+    List<String> running = survey.running(members);
     try {
       if (running.isEmpty()) {
         throw new CommandException("no host has its mount: 'regionfs up' restarts them");
       }
-      StageOut.run(Staging.to(target, agents, running), plan, mounted);
+      StageOut.run(Staging.to(target, agents, running), plan, survey.mounted(members));
+      checkAreGone(survey.unreachableOf(plan.hosts()), running.get(0), agents);
     } catch (CommandException e) {
       agents.reporter().say("" + e.getMessage());
       throw new CommandException(
@@ -232,6 +237,23 @@ public final class DownCommand implements Callable<Integer> {
               .formatted(plan.mountPoint()),
           e);
     }
+  }
+
+  /** A mount that no agent has frozen may still get files. */
+  private static void checkAreGone(Map<String, String> unreachable, String member, Agents agents)
+      throws InterruptedException {
+    if (unreachable.isEmpty()) {
+      return;
+    }
+    AgentCall.Names hosts = new AgentCall.Names(List.copyOf(unreachable.keySet()));
+    Map<String, String> mounted = new LinkedHashMap<>(unreachable);
+    mounted
+        .keySet()
+        .retainAll(agents.one("looking for hosts", member, AgentCall.ALIVE, hosts).names());
+    mounted.replaceAll(
+        (host, reason) ->
+            "its programs can still write to the mount, but it cannot be reached: " + reason);
+    agents.check(mounted);
   }
 
   private void confirm(String loss, Reporter reporter) throws InterruptedException {

@@ -189,7 +189,13 @@ public final class RunCommand implements Callable<Integer> {
       Agents.Results<AgentCall.Empty> removed =
           agents.each("unmounting", plan.hosts(), AgentCall.REMOVE, host -> Agents.NOTHING);
       agents.reporter().say(removed.failures());
-    } catch (CommandException e) {
+      // Not earlier: a new agent removes what a killed one has left, with its files.
+      agents.release(List.copyOf(kept.failures().keySet()));
+      List<String> reached = new ArrayList<>(mounted);
+      reached.addAll(agents.open(kept.failures().keySet()).replies().keySet());
+      StageOut.checkMountPoints(agents, plan, reached);
+      return true;
+    } catch (CommandException | IOException e) {
       agents.reporter().say("" + e.getMessage());
     } catch (InterruptedException e) {
       agents.reporter().say("interrupted");
@@ -199,7 +205,7 @@ public final class RunCommand implements Callable<Integer> {
       String text = "the stage-out has failed, so %s stays up with its files%s. Save them with: %s";
       agents.reporter().say(text.formatted(plan.mountPoint(), until, downCommand(plan, target)));
     }
-    return saved;
+    return false;
   }
 
   private static String downCommand(ClusterPlan plan, Path target) {

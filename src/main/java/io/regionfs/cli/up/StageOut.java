@@ -5,12 +5,14 @@ import io.regionfs.cli.up.agent.AgentCall;
 import io.regionfs.cli.up.agent.ClusterPlan;
 import io.regionfs.cli.up.agent.StagedInput;
 import io.regionfs.cli.up.agent.TreeCopy;
+import io.regionfs.daemon.options.MountWords;
 import io.regionfs.model.Counts;
 import io.regionfs.posix.NativeText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -63,6 +65,29 @@ final class StageOut {
     }
   }
 
+  /**
+   * Programs on a host that has lost its mount write into the directory beneath. To be called when
+   * the cluster has ended, so that no mount hides such files.
+   *
+   * @param hosts those that have an agent
+   * @throws CommandException if any has such files
+   */
+  static void checkMountPoints(Agents agents, ClusterPlan plan, Collection<String> hosts)
+      throws InterruptedException {
+    List<String> onceEmpty =
+        plan.members().stream()
+            .filter(member -> !MountWords.split(member.settings().options()).contains("nonempty"))
+            .map(ClusterPlan.Member::host)
+            .filter(hosts::contains)
+            .toList();
+    Map<String, String> strays = new LinkedHashMap<>();
+    agents
+        .each("looking for other files", onceEmpty, AgentCall.STRAYS, host -> Agents.NOTHING)
+        .replies()
+        .forEach((host, text) -> strays.put(host, text.text()));
+    agents.check(strays);
+  }
+
   /** A source that was emptied meanwhile has none of the unchanged files any more. */
   private static boolean isSource(Path target, StagedInput input) {
     try (Stream<Path> entries = Files.list(target)) {
@@ -82,7 +107,7 @@ final class StageOut {
       checkWriters(mounted);
     }
     try {
-      AgentCall.Tree tree = staging.list(from, true);
+      AgentCall.Tree tree = list();
       copy(tree);
       if (failures.isEmpty()) {
         checkIsAsListed(tree);
@@ -96,6 +121,15 @@ final class StageOut {
     }
   }
 
+  /** What cannot be listed does not keep the rest from being saved. */
+  private AgentCall.Tree list() throws InterruptedException {
+    AgentCall.Tree tree = staging.list(from, true);
+    if (!tree.failure().isEmpty()) {
+      failures.add(tree.failure());
+    }
+    return tree;
+  }
+
   private void checkWriters(List<String> mounted) throws InterruptedException {
     Map<String, String> writers = new LinkedHashMap<>();
     each("looking for programs", mounted, AgentCall.WRITERS, host -> Agents.NOTHING)
@@ -105,7 +139,7 @@ final class StageOut {
 
   /** Programs without a mount, and the mounts of other commands, are not frozen. */
   private void checkIsAsListed(AgentCall.Tree copied) throws InterruptedException {
-    AgentCall.Tree now = staging.list(from, true);
+    AgentCall.Tree now = list();
     Set<AgentCall.Item> files = new HashSet<>(copied.files());
     Set<String> directories = new HashSet<>(copied.directories());
     List<String> late =

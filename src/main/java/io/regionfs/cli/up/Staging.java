@@ -90,6 +90,9 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
     String from = outside.toString();
     String to = plan.mountPoint();
     AgentCall.Tree tree = list(from, false);
+    if (!tree.failure().isEmpty()) {
+      throw new CommandException(tree.failure());
+    }
     List<List<AgentCall.Item>> shares = TreeCopy.shares(tree.files(), hosts.size());
     Function<String, List<AgentCall.Item>> share = host -> shares.get(hosts.indexOf(host));
     String amount = amount(tree.files(), tree.directories().size());
@@ -149,8 +152,8 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
     return plan.replicas().stream().map(ClusterPlan.Replica::host).toList();
   }
 
-  AgentCall.Tree list(String directory, boolean withoutCaches) throws InterruptedException {
-    AgentCall.Source source = new AgentCall.Source(directory, withoutCaches);
+  AgentCall.Tree list(String directory, boolean lastCopy) throws InterruptedException {
+    AgentCall.Source source = new AgentCall.Source(directory, lastCopy);
     return agents.one("listing files", hosts.get(0), AgentCall.LIST, source);
   }
 

@@ -88,6 +88,7 @@ public final class Agent {
     perform(AgentCall.READ_PROBES, files -> mount().read(files.names()));
     perform(AgentCall.REMOVE_PROBES, files -> mount().remove(files.names()));
     perform(AgentCall.FORGET, hosts -> share().forget(hosts.names()));
+    answer(AgentCall.ALIVE, hosts -> new AgentCall.Names(share().alive(hosts.names())));
     perform(AgentCall.TAKE_NO_FILES, none -> share().takeNoFiles());
     perform(AgentCall.KEEP, plan -> share().keep(plan));
     answer(AgentCall.COUNT, none -> mount().count());
@@ -108,6 +109,7 @@ public final class Agent {
     answer(AgentCall.INPUT, none -> work.input());
     answer(AgentCall.USERS, none -> new AgentCall.Text(mount().users()));
     answer(AgentCall.WRITERS, none -> new AgentCall.Text(mount().writers()));
+    answer(AgentCall.STRAYS, none -> new AgentCall.Text(mount().strays()));
     perform(AgentCall.FREEZE, none -> share().freeze());
     answer(AgentCall.SELECT, request -> whileMounted(changes::select, request));
     answer(

@@ -61,6 +61,10 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Names, Empty> FORGET =
       new AgentCall<>("forget", Names.class, Empty.class, SHORT);
 
+  /** Those of these hosts whose nodes have a lease. */
+  public static final AgentCall<Names, Names> ALIVE =
+      new AgentCall<>("alive", Names.class, Names.class, SHORT);
+
   /** Keeps new files off the host, as {@code drain} does. */
   public static final AgentCall<Empty, Empty> TAKE_NO_FILES =
       new AgentCall<>("take-no-files", Empty.class, Empty.class, SHORT);
@@ -105,6 +109,12 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /** The same for those that can write to a file. They get a moment to end. */
   public static final AgentCall<Empty, Text> WRITERS =
       new AgentCall<>("writers", Empty.class, Text.class, SHORT);
+
+  /**
+   * Names the files in a mount point without a mount. The reply is a line for the user, or empty.
+   */
+  public static final AgentCall<Empty, Text> STRAYS =
+      new AgentCall<>("strays", Empty.class, Text.class, SHORT);
 
   /** Has the mount refuse changes until the connection ends. */
   public static final AgentCall<Empty, Empty> FREEZE =
@@ -222,16 +232,19 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /**
    * Asks for a tree.
    *
-   * @param withoutCaches whether to leave out caches. Their origins have the files
+   * @param lastCopy whether it is the cluster's. Lost files are then left out, and so are caches,
+   *     whose origins have the files
    */
-  public record Source(String directory, boolean withoutCaches) {}
+  public record Source(String directory, boolean lastCopy) {}
 
   /**
    * All below a directory. Parents come before their subdirectories.
    *
    * @param caches that were left out, for display
+   * @param failure why a part of the tree is missing; empty: none is
    */
-  public record Tree(List<Item> files, List<String> directories, List<String> caches) {}
+  public record Tree(
+      List<Item> files, List<String> directories, List<String> caches, String failure) {}
 
   /**
    * Asks to copy files.

@@ -146,6 +146,16 @@ final class HostProcesses {
     }
   }
 
+  List<String> alive(List<String> hosts) {
+    List<String> names =
+        entry().stream()
+            .flatMap(node -> node.control().ask(ControlCommand.HOSTS).hosts().stream())
+            .filter(HostMessages.Host::alive)
+            .map(HostMessages.Host::name)
+            .toList();
+    return hosts.stream().filter(other -> names.contains(nameOf(other))).toList();
+  }
+
   void takeNoFiles() {
     MoveMessages.Drain request = new MoveMessages.Drain(nameOf(host), true);
     entry().ifPresent(node -> node.control().ask(ControlCommand.DRAIN, request));

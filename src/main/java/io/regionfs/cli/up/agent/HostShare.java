@@ -171,6 +171,10 @@ final class HostShare {
     hosts.forEach(processes::forget);
   }
 
+  List<String> alive(List<String> hosts) {
+    return processes.alive(hosts);
+  }
+
   /** Has the mount refuse changes until {@link #end}. */
   synchronized void freeze() {
     checkNotEnding();

@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 
 /** Uses the mount as a program would, to see that it works and what is in it. */
 record MountProbe(Path mountPoint) {
@@ -73,6 +74,21 @@ record MountProbe(Path mountPoint) {
             .formatted(mountPoint, MountUsers.text(writers));
       }
       TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
+    }
+  }
+
+  /** A line for the user; empty: the mount point has a mount, or no files. */
+  String strays() throws IOException {
+    if (MountTable.now().isRegionFs(mountPoint)) {
+      return "";
+    }
+    try (Stream<Path> entries = Files.list(mountPoint)) {
+      return entries
+          .findFirst()
+          .map(
+              "files such as %s were written beneath the mount, and are not staged out: move them from there"
+                  ::formatted)
+          .orElse("");
     }
   }
 

@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.meta.Metadata;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.io.BufferedInputStream;
@@ -127,6 +128,7 @@ public final class TreeCopy {
     Map<String, AgentCall.Item> files = new LinkedHashMap<>();
     List<String> directories = new ArrayList<>();
     List<String> caches = new ArrayList<>();
+    String failure = "";
     String skipped = "/"; // find prints the contents of a directory right after it
     int top = FilesAt.openDirectory(NativeText.of(source.directory()));
     try (InputStream in = new BufferedInputStream(find.getInputStream())) {
@@ -137,13 +139,23 @@ public final class TreeCopy {
         if (name.startsWith(skipped)) {
           continue;
         }
-        if (fields[0].equals("d") && source.withoutCaches() && isCache(top, name)) {
+        if (fields[0].equals("d") && source.lastCopy() && isCache(top, name)) {
           caches.add(source.directory() + NativeText.shown(name.substring(1)));
           skipped = name + "/";
         } else if (fields[0].equals("d")) {
           directories.add(name);
         } else if (!fields[0].equals("s")) { // a socket means nothing without its process
           long bytes = fields[0].equals("f") ? Long.parseLong(fields[1]) : 0;
+          if (source.lastCopy() && fields[0].equals("f") && (bytes == 0 || fields[4].equals("0"))) {
+            try {
+              readFirstByte(top, name);
+            } catch (SystemCallException e) {
+              failure =
+                  "cannot read %s%s: %s"
+                      .formatted(directory, NativeText.shown(name.substring(1)), e.getMessage());
+              continue;
+            }
+          }
           boolean dense = bytes > 0 && fields[4].equals("0") && !isOneHole(top, name);
           String stamp = fields[3] + ":" + fields[5];
           files
@@ -158,9 +170,9 @@ public final class TreeCopy {
       LibC.INSTANCE.close(top);
     }
     if (find.waitFor() != 0) {
-      throw new CommandException("cannot list " + directory + ": " + TarPipe.result(complaints));
+      failure = "cannot list " + directory + ": " + TarPipe.result(complaints);
     }
-    return new AgentCall.Tree(List.copyOf(files.values()), directories, caches);
+    return new AgentCall.Tree(List.copyOf(files.values()), directories, caches, failure);
   }
 
   private static boolean isCache(int top, String name) {
@@ -168,6 +180,20 @@ public final class TreeCopy {
       return FilesAt.xattr(top, name, Metadata.CACHE) != null;
     } catch (SystemCallException e) {
       return false; // copying it fails, too, and says why
+    }
+  }
+
+  /** A file that was lost while it was written looks empty, and tar does not read empty files. */
+  private static void readFirstByte(int top, String name) throws SystemCallException {
+    int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW, 0);
+    long buffer = Memory.allocate(1);
+    try {
+      if (LibC.INSTANCE.pread(file, buffer, 1, 0) < 0) {
+        throw FilesAt.failure();
+      }
+    } finally {
+      Memory.free(buffer);
+      LibC.INSTANCE.close(file);
     }
   }
 

@@ -91,7 +91,7 @@ final class UnfinishedCopies implements AutoCloseable {
 
   /** Sets a file aside that is newer than its replacement, or was edited after the stage-in. */
   private void keepOtherVersion(String name) throws SystemCallException {
-    Optional<FileStat> old = target.find(name).filter(FileStat::isFile);
+    Optional<FileStat> old = target.find(name).filter(stat -> !stat.isDirectory());
     if (old.isEmpty()) {
       return;
     }
@@ -108,7 +108,7 @@ final class UnfinishedCopies implements AutoCloseable {
 
   private boolean isSameAsCopy(String name) {
     try {
-      return haveSameBytes(target.path(name), target.path(temporaryName(name)));
+      return haveSameContents(target.path(name), target.path(temporaryName(name)));
     } catch (IOException e) {
       return false; // in doubt, both are kept
     }
@@ -118,12 +118,22 @@ final class UnfinishedCopies implements AutoCloseable {
     String original = NativeText.of(request.from()) + name.substring(1);
     String copy = target.path(temporaryName(name));
     try {
-      FileStat stat = FilesAt.stat(original);
-      return stat.type() == FilesAt.stat(copy).type()
-          && (!stat.isFile() || haveSameBytes(original, copy));
+      return haveSameContents(original, copy);
     } catch (IOException e) {
       return false; // tar has reported it
     }
+  }
+
+  /** Follows no symbolic link, and opens only regular files. */
+  private static boolean haveSameContents(String first, String second) throws IOException {
+    FileStat stat = FilesAt.stat(first);
+    if (stat.type() != FilesAt.stat(second).type()) {
+      return false;
+    }
+    return stat.type() == FileStat.SYMLINK
+        ? FilesAt.readLink(FilesAt.AT_FDCWD, first)
+            .equals(FilesAt.readLink(FilesAt.AT_FDCWD, second))
+        : !stat.isFile() || haveSameBytes(first, second);
   }
 
   /** A {@link Path} cannot have every name, but that of a descriptor. */

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributeView;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
@@ -13,6 +15,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The agent's steps of a stage-out, with a local directory for the cluster. */
@@ -108,6 +111,33 @@ class JobChangesTest {
     assertThat(source.resolve("a")).hasContent("of the job");
     assertThat(source.resolve("a.~1~")).hasContent("of the user");
     assertThat(stageOut(source)).as("a second stage-out").isEmpty();
+  }
+
+  @Test
+  void aLinkThatWasMadeOutsideIsKeptLikeAFile() throws Exception {
+    Files.createSymbolicLink(source.resolve("best"), Path.of("a"));
+    Files.createSymbolicLink(cluster.resolve("best"), Path.of("b"));
+    Files.getFileAttributeView(
+            cluster.resolve("best"), BasicFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
+        .setTimes(OLD, null, null);
+
+    assertThat(stageOut(source)).singleElement().asString().contains("best.~1~");
+
+    assertThat(Files.readSymbolicLink(source.resolve("best"))).hasToString("b");
+    assertThat(Files.readSymbolicLink(source.resolve("best.~1~"))).hasToString("a");
+  }
+
+  @Test
+  @Timeout(60)
+  void aFifoThatReplacesAnEditedFileIsNotOpened() throws Exception {
+    Files.writeString(source.resolve("pipe"), "of the user");
+    Files.setLastModifiedTime(source.resolve("pipe"), OLD);
+    assertThat(new ProcessBuilder("mkfifo", "" + cluster.resolve("pipe")).start().waitFor())
+        .isZero();
+
+    assertThat(stageOut(source)).singleElement().asString().contains("pipe.~1~");
+
+    assertThat(source.resolve("pipe.~1~")).hasContent("of the user");
   }
 
   @Test

@@ -3,10 +3,12 @@ package io.regionfs.cli.up.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.assertj.core.api.Assumptions.assumeThatThrownBy;
 
 import io.regionfs.admin.CommandException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -23,7 +25,7 @@ class TreeCopyTest {
     Files.createSymbolicLink(from.resolve("lost"), UNREADABLE.getParent());
     Files.writeString(Files.createDirectory(to.resolve("lost")).resolve("speed"), "precious");
     Files.writeString(from.resolve("good"), "new");
-    Files.writeString(to.resolve("good"), "old");
+    Files.setLastModifiedTime(Files.writeString(to.resolve("good"), "old"), FileTime.fromMillis(0));
     // One item, so that one tar has both files.
     List<AgentCall.Item> items =
         List.of(new AgentCall.Item(0, true, List.of("./lost/speed", "./good"), ""));
@@ -38,6 +40,27 @@ class TreeCopyTest {
     assertThat(to.resolve("good")).hasContent("new");
     assertThat(to.toFile().list()).containsExactlyInAnyOrder("lost", "good");
     assertThat(to.resolve("lost").toFile().list()).containsExactly("speed");
+  }
+
+  /**
+   * Like a file whose host was lost before its first close, an unset secret is empty, and gives
+   * EIO.
+   */
+  @Test
+  void aLostFileThatLooksEmptyIsNotStagedOut() throws Exception {
+    Path from = Path.of("/proc/sys/net/ipv6/conf/lo");
+    assumeThat(from.resolve("stable_secret")).isReadable();
+    assumeThatThrownBy(() -> Files.readString(from.resolve("stable_secret")))
+        .hasMessageContaining("Input/output error");
+
+    AgentCall.Tree tree =
+        new TreeCopy(new AtomicLong()).list(new AgentCall.Source("" + from, true));
+
+    assertThat(tree.failure()).contains("stable_secret: Input/output error");
+    assertThat(tree.files())
+        .flatExtracting(AgentCall.Item::names)
+        .contains("./mtu")
+        .doesNotContain("./stable_secret");
   }
 
   @Test
