@@ -30,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * connection's ticket, so they reach the same process, and are fenced with the connection.
  */
 final class HomeConnector implements AutoCloseable {
+  /** A host that is not alive may still answer. But each open file would wait to find that out. */
+  private static final long DEAD_HOST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
+
   private final NodeId home;
   private final Metadata metadata;
   private final Fabric fabric;
@@ -47,6 +50,9 @@ final class HomeConnector implements AutoCloseable {
 
   @GuardedBy("lock")
   private boolean closed;
+
+  /** When an attempt to connect has last failed, by System.nanoTime; null: none has. */
+  private volatile @Nullable Long failedAt;
 
   HomeConnector(
       NodeId home,
@@ -68,11 +74,24 @@ final class HomeConnector implements AutoCloseable {
       return link;
     }
     ClusterNode node = metadata.node(home);
+    Long failed = failedAt;
+    if (!node.alive() && failed != null && System.nanoTime() - failed < DEAD_HOST_PAUSE_NANOS) {
+      metadata.distrustRecentNodes(); // it may have come back a moment ago
+      node = metadata.node(home);
+      if (!node.alive()) {
+        throw new TransferException(Reason.DISCONNECTED, node.name() + " is not alive");
+      }
+    }
     if (!lock.tryLock(options.attempt().toNanos(), TimeUnit.NANOSECONDS)) {
       throw new TransferException(Reason.TIMED_OUT, "others still connect to node " + home);
     }
     try {
-      return open(node);
+      HomeConnection made = open(node);
+      failedAt = null;
+      return made;
+    } catch (TransferException e) {
+      failedAt = System.nanoTime();
+      throw e;
     } finally {
       lock.unlock();
     }

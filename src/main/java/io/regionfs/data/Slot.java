@@ -46,8 +46,8 @@ public final class Slot {
   public static final long ALONE = 0;
 
   /**
-   * The home is giving the region to another home, or taking it over. Only the metadata service
-   * knows whose region it is.
+   * The home is giving the region to another home, is taking it over, or may have been replaced.
+   * Only the metadata service knows whose region it is.
    */
   public static final long MOVING = 1;
 

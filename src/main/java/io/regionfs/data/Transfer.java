@@ -3,6 +3,8 @@ package io.regionfs.data;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.ExposureMap.Entry;
 import io.regionfs.data.Workspaces.Workspace;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.posix.Memory;
@@ -182,7 +184,11 @@ final class Transfer implements AutoCloseable {
     clear();
     readSlot();
     execute(0);
-    return slotRead();
+    long word = slotRead();
+    if (Slot.stateOf(slot(Slot.STATE)) == Slot.MOVING && source.target().copy() == 0) {
+      throw new FsException(Errno.EAGAIN, "another host may be the home of region " + inode());
+    }
+    return word;
   }
 
   /**

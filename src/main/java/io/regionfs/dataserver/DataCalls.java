@@ -121,6 +121,7 @@ final class DataCalls {
         boolean mayBeNew = call.getAttach().getMayBeNew();
         long version = call.hasLayoutVersion() ? call.getLayoutVersion() : Regions.ANY_LAYOUT;
         LentRegion region = mayBeNew ? memory.findOrMake(inode, version) : find(call);
+        region.changes().requireHome(); // a process that was stopped has not marked its slots yet
         boolean swaps = !readOnly && region.lentSlot().attach(call.getAttach().getHasAtomics());
         return HomeReplies.attached(
             region, inode, memory.slotPlace(region, access), swaps, memory.generation());

@@ -145,12 +145,16 @@ final class HeldLocks {
     return List.copyOf(file.holders());
   }
 
-  /** The lease of the node was lost, and with it every lock. */
-  synchronized void lost() {
+  /**
+   * The lease of the node was lost, and with it every lock but those that were taken since.
+   *
+   * @param lostLeases of {@link NodeLease}, with this loss
+   */
+  synchronized void lost(long lostLeases) {
     lease++;
     for (Map<Holder, Held> inode : held.values()) {
       for (Held own : inode.values()) {
-        own.lost = true;
+        own.lost |= own.lostLeases != lostLeases;
         own.files.forEach(this::judge);
       }
     }

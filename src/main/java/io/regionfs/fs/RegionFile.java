@@ -245,10 +245,21 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void lock(LockRequest request, boolean wait) {
-    if (request.kind() != LockRequest.Kind.UNLOCK) {
+    boolean takes = request.kind() != LockRequest.Kind.UNLOCK;
+    if (takes) {
       hold.inode().register();
     }
-    locks.lock(request, wait, backing() == null);
+    try {
+      locks.lock(request, wait, backing() == null);
+    } catch (FsException e) {
+      if (!takes || e.errno() != Errno.ESTALE) {
+        throw e;
+      }
+      // The node has joined again, and the request has overtaken the opening of its files.
+      hold.inode().reopen();
+      hold.inode().requireUsable();
+      locks.lock(request, wait, backing() == null);
+    }
   }
 
   @Override

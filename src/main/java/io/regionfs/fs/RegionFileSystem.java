@@ -652,7 +652,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
    * answers ESTALE. All locks are lost, and the files through which they were taken answer EIO.
    */
   public void reopenAll() {
-    locks.lost();
+    locks.lost(lease.lost().getAsLong());
     inodes.reopenAll();
     ForgetListener listener = forgetListener;
     if (listener != null) {

@@ -217,6 +217,7 @@ public final class PrimaryReplica implements ChangeOrder {
   boolean isStillPrimary() {
     long now = hosts.homes().lease();
     if (now < 0) {
+      region.role().setInDoubt(true);
       region.withdraw(); // other hosts may not read here either
       return true;
     }
@@ -235,6 +236,7 @@ public final class PrimaryReplica implements ChangeOrder {
       }
       lease = now;
     }
+    region.role().setInDoubt(false);
     return true;
   }
 

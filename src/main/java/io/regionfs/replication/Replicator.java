@@ -521,8 +521,15 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   private void lookAfter() {
     long now = hosts.homes().lease();
     if (now != lease || now < 0) {
-      wanted.keySet().forEach(inode -> logged(() -> checkPrimary(inode)));
-      lease = now;
+      Set<InodeId> unchecked = new HashSet<>(wanted.keySet());
+      for (InodeId inode : List.copyOf(unchecked)) {
+        logged(
+            () -> {
+              checkPrimary(inode);
+              unchecked.remove(inode);
+            });
+      }
+      lease = unchecked.isEmpty() ? now : PrimaryReplica.UNKNOWN_LEASE;
     }
     if (now >= 0) {
       for (NodeId host : hosts.newlyEnded()) {

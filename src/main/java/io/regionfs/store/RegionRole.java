@@ -40,6 +40,21 @@ public final class RegionRole {
   }
 
   /**
+   * Whether another host may have replaced this primary. Other hosts do not believe its slot then:
+   * they read the size there without an exposure.
+   */
+  public void setInDoubt(boolean inDoubt) {
+    lock.exclusive();
+    try {
+      if (is(Role.PRIMARY)) {
+        slot.setState((inDoubt ? Role.UNDECIDED : Role.PRIMARY).slotState());
+      }
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  /**
    * From SOLE to PRIMARY. Other hosts have to ask again before they write.
    *
    * @param mayChange whether the thread that asks may change the region

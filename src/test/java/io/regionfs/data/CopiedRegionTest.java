@@ -8,11 +8,13 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.testing.Polling;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -249,6 +251,33 @@ class CopiedRegionTest {
         ones.write(atOne, 0, old);
         assertThat(twos.read(atTwo, 0, 8 << 20)).isEqualTo(old);
         homes.assertCopiesAreEqual(INODE);
+      }
+    }
+
+    /** The former home can still be reached. Neither a stat nor the end needs an exposure. */
+    @Test
+    void theSizeAtAFormerHomeIsNotBelieved() throws Exception {
+      homes.make(INODE, 2);
+      Regions three = homes.regionsAt(THREE);
+      try (RegionBytes twos = new RegionBytes(two);
+          RegionBytes threes = new RegionBytes(three);
+          Region asksSize = two.open(INODE, ONE, false);
+          Region readsEnd = two.open(INODE, ONE, false)) {
+        twos.write(asksSize, 0, new byte[100]);
+        assertThat(twos.read(readsEnd, 100, 1)).isEmpty();
+        homes.setAlive(ONE, false);
+        try (Region atThree = three.open(INODE, homes.homeAfter(ONE, INODE), false)) {
+          threes.write(atThree, 100, new byte[] {7});
+        }
+        // A real fail-over comes seconds after the former home has noticed the end of its lease.
+        Polling.until(
+            "the new size",
+            Duration.ofSeconds(30),
+            Duration.ofMillis(10),
+            () -> asksSize.stat().size() == 101);
+        assertThat(twos.read(readsEnd, 100, 1)).containsExactly(7);
+      } finally {
+        homes.setAlive(ONE, true);
       }
     }
 

@@ -33,6 +33,7 @@ import java.time.Duration;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -58,6 +59,8 @@ class HomeConnectorTest {
   /** The calls that have reached the home. It answers none by itself. */
   private final BlockingQueue<RpcResponder> received = new LinkedBlockingQueue<>();
 
+  private volatile boolean alive = true;
+
   HomeConnectorTest() throws IOException {
     dispatcher.connectHome((request, responder) -> received.add(responder));
     dispatcher.joinedAs(member("ours", 1, 1), memory);
@@ -81,28 +84,29 @@ class HomeConnectorTest {
   private HomeConnector connector(ClusterMember self, int wanted, FabricListener data)
       throws IOException {
     NodeId id = new NodeId(wanted);
-    ClusterNode node =
-        new ClusterNode(
-            id,
-            "",
-            calls.address(),
-            data.address(),
-            true,
-            0,
-            0,
-            0,
-            "",
-            false,
-            false,
-            "",
-            true,
-            false);
+    Supplier<ClusterNode> node =
+        () ->
+            new ClusterNode(
+                id,
+                "",
+                calls.address(),
+                data.address(),
+                alive,
+                0,
+                0,
+                0,
+                "",
+                false,
+                false,
+                "",
+                true,
+                false);
     Metadata metadata =
         (Metadata)
             Proxy.newProxyInstance(
                 Metadata.class.getClassLoader(),
                 new Class<?>[] {Metadata.class},
-                (proxy, method, arguments) -> node);
+                (proxy, method, arguments) -> node.get());
     DarpcTransport transport = transport();
     transport.joinedAs(self);
     Fabric own = lifetimes.add("fabric", device.open());
@@ -158,5 +162,15 @@ class HomeConnectorTest {
     assertThatThrownBy(call::get).hasCauseInstanceOf(InterruptedException.class);
     assertThat(connector.link()).isNotSameAs(link);
     assertThat(waiting.isFenced()).isTrue();
+  }
+
+  @Test
+  void aDeadHostIsNotTriedForEachFileButAsSoonAsItLives() throws Exception {
+    alive = false;
+    HomeConnector connector = connector(member("ours", 2, 1), 3, memory);
+    assertThatThrownBy(connector::link).hasMessageContaining("another host");
+    assertThatThrownBy(connector::link).hasMessageContaining("is not alive");
+    alive = true;
+    assertThatThrownBy(connector::link).hasMessageContaining("another host");
   }
 }

@@ -388,7 +388,7 @@ final class MovingHomes implements AutoCloseable {
                 switch (method.getName()) {
                   case "node" -> node(home((NodeId) arguments[0]));
                   case "recentNodes" -> frozen != null ? frozen : livingNodes();
-                  case "sync" -> null;
+                  case "sync", "distrustRecentNodes" -> null;
                   case "evictions" -> new EvictionCalls(operation -> Reply.getDefaultInstance());
                   case "changeLayout" ->
                       changeLayout((InodeId) arguments[0], (Layout) arguments[1]);

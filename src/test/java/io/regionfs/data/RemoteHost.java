@@ -139,6 +139,9 @@ public final class RemoteHost implements AutoCloseable {
               if (method.getName().equals("attributes")) {
                 return MovingHomes.file((InodeId) arguments[0], Layout.plain(id));
               }
+              if (method.getName().equals("distrustRecentNodes")) {
+                return null;
+              }
               if (!method.getName().equals("node")) {
                 throw new UnsupportedOperationException(method.getName());
               }

@@ -145,6 +145,18 @@ class FileLocksTest {
     assertThat(here.conflicting(posix(1, Kind.SHARED, 0, 0))).isNotNull();
   }
 
+  @Test
+  void aLockIsTakenAndKeptWhileFilesAreOpenedAgain() {
+    service.rejoin(1);
+    lostLeases.incrementAndGet();
+    here.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
+    one.reopenAll();
+    files.write(here, 0, "new");
+    assertThat(there.conflicting(posix(1, Kind.SHARED, 0, 0))).isNotNull();
+    here.lock(posix(1, Kind.UNLOCK, 0, 9), false);
+    there.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
+  }
+
   /** Whoever believes to hold a lock that is gone must not go on as if it had it. */
   @Test
   void aLockThatWasLostWithTheLeaseIsNoticed() {
@@ -152,6 +164,7 @@ class FileLocksTest {
     here.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
     here.lock(posix(1, Kind.EXCLUSIVE, 20, 29), false);
     service.rejoin(1);
+    lostLeases.incrementAndGet();
     one.reopenAll();
     there.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
     assertThat(refusal(() -> here.fsync(false))).contains(Errno.EIO);
@@ -266,6 +279,7 @@ class FileLocksTest {
     regions.whileWritten =
         () -> {
           service.rejoin(1);
+          lostLeases.incrementAndGet();
           one.reopenAll();
         };
     assertThat(refusal(() -> files.write(here, 0, "late"))).contains(Errno.EIO);
