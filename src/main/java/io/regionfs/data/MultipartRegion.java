@@ -63,15 +63,7 @@ final class MultipartRegion implements Region {
   }
 
   private void inTurn(long most, Consumer<SizeChange> change) {
-    Boolean unused =
-        SizeChange.run(
-            parts,
-            fences,
-            most,
-            turn -> {
-              change.accept(turn);
-              return true;
-            });
+    SizeChange.run(parts, fences, most, change);
   }
 
   @Override
@@ -125,7 +117,7 @@ final class MultipartRegion implements Region {
         done = hasLasted(size, pieces);
       } else {
         done =
-            SizeChange.run(
+            SizeChange.call(
                 parts,
                 fences,
                 end - size.bytes(),
@@ -214,7 +206,7 @@ final class MultipartRegion implements Region {
     if (length == 0) {
       return parts.size(FIRST);
     }
-    return SizeChange.run(
+    return SizeChange.call(
         parts, fences, length, turn -> turn.write(turn.size(), source, position, length, id));
   }
 

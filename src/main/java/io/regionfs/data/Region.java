@@ -130,7 +130,8 @@ public interface Region extends AutoCloseable {
 
     /**
      * Makes the size at least {@code end}, unless the bytes of {@link #fill} may be gone. The
-     * arguments and the result are those of an {@link Extension}.
+     * arguments and the result are those of an {@link Extension}. Others may have the turn
+     * afterwards, also if this fails.
      */
     long commit(long offset, long end, long id);
 

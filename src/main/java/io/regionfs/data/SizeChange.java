@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,6 +49,9 @@ final class SizeChange {
   /** Whether no operation of this turn or an earlier one may be on its way. */
   private volatile boolean settled;
 
+  /** Needs a turn of its own: a commit ends this one, also if it fails. */
+  private @Nullable Consumer<SizeChange> cleanUp;
+
   private SizeChange(Parts parts, TurnFences fences, Turn turn) {
     this.parts = parts;
     this.fences = fences;
@@ -59,14 +63,31 @@ final class SizeChange {
    *
    * @param most by how many bytes a write may extend the file
    */
-  static <T> T run(Parts parts, TurnFences fences, long most, Function<SizeChange, T> change) {
+  static <T> T call(Parts parts, TurnFences fences, long most, Function<SizeChange, T> change) {
     SizeChange one = new SizeChange(parts, fences, parts.ask(FIRST, first -> first.takeTurn(most)));
     try {
       one.begin();
       return change.apply(one);
     } finally {
       one.turn.end(one.settled);
+      Consumer<SizeChange> cleanUp = one.cleanUp;
+      if (cleanUp != null) {
+        tryTo(() -> run(parts, fences, 0, cleanUp));
+      }
     }
+  }
+
+  /** As {@link #call}, without a result. */
+  static void run(Parts parts, TurnFences fences, long most, Consumer<SizeChange> change) {
+    Boolean unused =
+        call(
+            parts,
+            fences,
+            most,
+            turn -> {
+              change.accept(turn);
+              return true;
+            });
   }
 
   private void begin() {
@@ -146,7 +167,7 @@ final class SizeChange {
       return parts.ask(FIRST, first -> turn.commit(offset, end, id));
     } catch (PartFailure e) {
       if (lacksMemory(e)) {
-        tryTo(() -> free(offset, end));
+        cleanUp = next -> next.free(offset, end);
       }
       throw e;
     }

@@ -4,6 +4,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Regions of a host that dies after a number of steps. A step is an operation on the region of a
@@ -14,6 +15,9 @@ final class DyingWriter {
       Set.of("close", "end", "start", "renew", "sizeWordSeen", "hasMemory", "writesInPiecesOf");
 
   private final AtomicInteger left = new AtomicInteger(Integer.MAX_VALUE);
+
+  /** Runs in place of the next commit, after its turn has ended. Null: nothing does. */
+  volatile @Nullable Runnable insteadOfCommit;
 
   /** What each step throws after the host's death. */
   static final class Died extends RuntimeException {}
@@ -40,6 +44,12 @@ final class DyingWriter {
               boolean isStep = type != Regions.class && !NO_STEPS.contains(method.getName());
               if (isStep && left.getAndDecrement() <= 0) {
                 throw new Died();
+              }
+              Runnable instead = insteadOfCommit;
+              if (instead != null && method.getName().equals("commit")) {
+                insteadOfCommit = null;
+                ((Region.Turn) real).end(true);
+                instead.run();
               }
               try {
                 Object result = method.invoke(real, arguments);

@@ -3,6 +3,7 @@ package io.regionfs.data;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -287,6 +288,21 @@ class MultipartRegionTest {
     assertThatThrownBy(() -> atOne.allocate(FallocateMode.ZERO_RANGE, 0, before.length))
         .hasMessageContaining("ENOSPC");
     assertThat(ones.read(atOne, 0, 8 << 20)).isEqualTo(before);
+  }
+
+  @Test
+  void whatIsFreedAfterAFailedCommitIsNotWhatOthersHaveAppendedSince() {
+    byte[] before = RegionBytes.pattern(STRIPE + 10, 1);
+    byte[] appended = RegionBytes.pattern(100, 2);
+    ones.write(atOne, 0, before);
+    dying.insteadOfCommit =
+        () -> {
+          assertThat(ones.append(atOne, appended)).isEqualTo(before.length);
+          throw new FsException(Errno.EDQUOT, "as the test wants");
+        };
+    assertThatThrownBy(() -> others.append(elsewhere, RegionBytes.pattern(3 * STRIPE, 3)))
+        .hasMessageContaining("EDQUOT");
+    assertThat(ones.read(atOne, 0, 8 << 20)).isEqualTo(with(before, before.length, appended));
   }
 
   @Test
