@@ -140,7 +140,7 @@ final class DataCalls {
       case STAT -> {
         return call.getMaybeUnwritten() && memory.wasNeverWritten(inode)
             ? HomeReplies.UNWRITTEN
-            : HomeReplies.stat(find(call), inode);
+            : HomeReplies.stat(findAsHome(call), inode);
       }
       case READ_FILES -> {
         ReadFiles ask = call.getReadFiles();
@@ -197,6 +197,13 @@ final class DataCalls {
     return cached != null ? cached : memory.heldCopies().find(inode, call.getCopy());
   }
 
+  /** EAGAIN while another host may have replaced this one. */
+  private LentRegion findAsHome(HomeCall call) {
+    LentRegion region = find(call);
+    region.changes().requireHome();
+    return region;
+  }
+
   private WriteLeases leases() {
     if (leases == null) {
       throw new FsException(Errno.EOPNOTSUPP, "this host takes no write leases");
@@ -231,6 +238,7 @@ final class DataCalls {
       case SEEK -> {
         long offset = call.getSeek().getOffset();
         OffsetChecks.checkOffset(offset);
+        region.changes().requireHome();
         return HomeReplies.offset(region.seek(offset, call.getSeek().getHole()));
       }
 

@@ -343,6 +343,7 @@ public final class LocalRegion implements Region {
   @Override
   public long seek(long offset, boolean hole) {
     OffsetChecks.checkOffset(offset);
+    region.changes().requireHome();
     return fenced(() -> region.seek(offset, hole));
   }
 

@@ -262,13 +262,15 @@ class CopiedRegionTest {
       try (RegionBytes twos = new RegionBytes(two);
           RegionBytes threes = new RegionBytes(three);
           Region asksSize = two.open(INODE, ONE, false);
-          Region readsEnd = two.open(INODE, ONE, false)) {
+          Region readsEnd = two.open(INODE, ONE, false);
+          Region seeks = two.open(INODE, ONE, false)) {
         twos.write(asksSize, 0, new byte[100]);
         assertThat(twos.read(readsEnd, 100, 1)).isEmpty();
         homes.setAlive(ONE, false);
         try (Region atThree = three.open(INODE, homes.homeAfter(ONE, INODE), false)) {
           threes.write(atThree, 100, new byte[] {7});
         }
+        assertThat(seeks.seek(0, true)).isEqualTo(101);
         // A real fail-over comes seconds after the former home has noticed the end of its lease.
         Polling.until(
             "the new size",
