@@ -12,6 +12,7 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
@@ -213,6 +214,28 @@ class ArchitectureTest {
         .resideInAnyPackage(library)
         .as(what + " is used only in " + String.join(", ", homes))
         .check(CLASSES);
+  }
+
+  /** The Raft engine has threads of its own, as transports and devices have. */
+  @Test
+  void theServiceGetsTimeRandomnessAndThreadsFromItsEnvironment() {
+    Pattern direct =
+        Pattern.compile(
+            String.join(
+                "|",
+                "java.lang.System.(nanoTime|currentTimeMillis).*",
+                "java.time.(\\w+.now|Clock|InstantSource).*",
+                "java.lang.(Thread.(<init>|sleep|join)|Math.random|Object.wait).*",
+                "java.util.(Random|Timer|concurrent.(Executors|ThreadLocalRandom|\\w*PoolExecutor)).*",
+                "java.util.concurrent.(TimeUnit.(sleep|timed)|locks.LockSupport).*",
+                "java.util.concurrent.CompletableFuture.(get|join|\\w*Timeout)\\(.*",
+                "io.regionfs.threads.(DaemonThreads|SystemEnvironment).*"));
+    assertThat(
+            CLASSES.stream()
+                .filter(c -> c.getPackageName().matches("io.regionfs.metaserver(.state)?"))
+                .flatMap(c -> c.getAccessesFromSelf().stream())
+                .filter(access -> direct.matcher(access.getTarget().getFullName()).matches()))
+        .isEmpty();
   }
 
   @Test

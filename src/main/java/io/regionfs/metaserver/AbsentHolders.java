@@ -7,37 +7,32 @@ import io.regionfs.proto.HostAllowanceList;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.InstantSource;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Releases the delegated directories of nodes that ended in the middle of their work and have not
  * come back in time. Their allowances of quotas end at once. Each leader counts the time anew,
- * because a node cannot come back while the service is away. Safe for use by many threads.
+ * because a node cannot come back while the service is away.
  */
 final class AbsentHolders {
   private static final Logger LOG = LoggerFactory.getLogger(AbsentHolders.class);
 
   private final Replica replica;
   private final Proposals proposals;
-  private final InstantSource clock;
+  private final Term term;
   private final Duration releaseAfter;
 
-  /** When the directories of each absent holder are released. */
-  private final Map<Integer, Instant> due = new ConcurrentHashMap<>();
+  /** When the directories of each absent holder are released, by {@link Term#now}. */
+  private final Map<Integer, Long> due = new HashMap<>();
 
-  /**
-   * @param clock must not jump
-   */
-  AbsentHolders(Replica replica, Proposals proposals, InstantSource clock, Duration releaseAfter) {
+  AbsentHolders(Replica replica, Proposals proposals, Term term, Duration releaseAfter) {
     this.replica = replica;
     this.proposals = proposals;
-    this.clock = clock;
+    this.term = term;
     this.releaseAfter = releaseAfter;
   }
 
@@ -45,9 +40,9 @@ final class AbsentHolders {
   void sweep() {
     List<Integer> absent = replica.read(AbsentHolders::absent);
     due.keySet().retainAll(absent);
-    Instant now = clock.instant();
+    long now = term.now();
     for (int node : absent) {
-      if (!now.isBefore(due.computeIfAbsent(node, unused -> now.plus(releaseAfter)))) {
+      if (now - due.computeIfAbsent(node, unused -> now + releaseAfter.toNanos()) >= 0) {
         release(node);
       } else if (replica.<Boolean>read(names -> keepsRoomFromOthers(names, node))) {
         propose(Delegated.newBuilder().setAllowances(HostAllowanceList.getDefaultInstance()), node);
@@ -79,8 +74,7 @@ final class AbsentHolders {
 
   private void propose(Delegated.Builder inPlaceOfNode, int node) {
     inPlaceOfNode.setNode(node).setIfAbsent(true);
-    boolean unused =
-        proposals.proposeIf(Operation.newBuilder().setDelegated(inPlaceOfNode).build(), () -> true);
+    proposals.proposeUnanswered(Operation.newBuilder().setDelegated(inPlaceOfNode).build());
   }
 
   /** Adds to the counts of files how long the directories of absent nodes still wait. */
@@ -90,9 +84,9 @@ final class AbsentHolders {
       return counts;
     }
     Reply.Builder reply = counts.toBuilder();
-    Instant now = clock.instant();
+    long now = term.now();
     for (int node : absent) {
-      Duration left = Duration.between(now, due.getOrDefault(node, now.plus(releaseAfter)));
+      Duration left = Duration.ofNanos(due.getOrDefault(node, now + releaseAfter.toNanos()) - now);
       reply.getFileGroupsBuilder().putReleaseSeconds(node, (int) Math.max(0, left.toSeconds()));
     }
     return reply.build();

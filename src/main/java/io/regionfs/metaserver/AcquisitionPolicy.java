@@ -7,9 +7,9 @@ import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 
@@ -20,8 +20,7 @@ import java.util.function.LongSupplier;
  *
  * <p>A directory that had to be returned because another node needed it stays with the service for
  * a while. This time grows with each return. So hosts that share a directory do not spend their
- * time on returns. Only the leader knows these times, and the next leader begins anew. Safe for use
- * by many threads.
+ * time on returns. Only the leader knows these times, and the next leader begins anew.
  */
 final class AcquisitionPolicy {
   private static final int GROWTH = 4;
@@ -34,7 +33,7 @@ final class AcquisitionPolicy {
   private final Replica replica;
   private final LongSupplier clock;
   private final long firstPause;
-  private final Map<Long, Pause> pauses = new ConcurrentHashMap<>();
+  private final Map<Long, Pause> pauses = new HashMap<>();
   private final RecentUsers users = new RecentUsers();
 
   /**
@@ -64,7 +63,7 @@ final class AcquisitionPolicy {
     users.note(request, clock.getAsLong());
   }
 
-  /** Called when directories were returned because somebody else needed them. Does not wait. */
+  /** Called when directories were returned because somebody else needed them. */
   void returned(List<Long> directories) {
     long now = clock.getAsLong();
     if (pauses.size() > MOST_PAUSES) {

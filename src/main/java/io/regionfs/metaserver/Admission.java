@@ -12,7 +12,7 @@ import io.regionfs.proto.Query;
 /**
  * Decides which commands the leader takes while its disk or its heap is short of room. What is left
  * is kept for commands that nodes have acknowledged already, that end or free something, or without
- * which files could not be read. Safe for use by many threads.
+ * which files could not be read.
  */
 final class Admission {
   /** So many locks take little heap, and programs need them even to read or remove files. */

@@ -1,7 +1,6 @@
 package io.regionfs.metaserver;
 
 import io.regionfs.meta.Revision;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.QuotaEntrants;
 import io.regionfs.metaserver.state.QuotaHolders;
 import io.regionfs.metaserver.state.Replica;
@@ -16,36 +15,32 @@ import io.regionfs.proto.Query;
 import io.regionfs.proto.Recall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
-import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Asks nodes that work in delegated directories to send their commands and to return unused
  * allowances of quotas. The nodes keep their directories, and their kernels are not involved, so a
- * WRITE request may wait for this. Also asks homes for the memory of files that enter a quota. Safe
- * for use by many threads; no caller waits.
+ * WRITE request may wait for this. Also asks homes for the memory of files that enter a quota.
+ *
+ * <p>These calls bypass the {@link Outbox}: a recall of leases in it may wait for that WRITE
+ * request.
  */
-final class AllowanceRecalls implements AutoCloseable {
+final class AllowanceRecalls {
   private static final Duration ATTEMPT = Duration.ofSeconds(1);
-  private static final long PAUSE_MILLIS = 100;
+  private static final Duration PAUSE = Duration.ofMillis(100);
 
-  private final long term;
+  private final Term term;
   private final Replica replica;
   private final @Nullable NodeCalls nodes;
-  private final ExecutorService executor =
-      Executors.newCachedThreadPool(DaemonThreads.numbered("allowance-recall"));
 
   /**
-   * @param nodes for calls to nodes, the caller closes it; null: nodes cannot be called
+   * @param nodes null: nodes cannot be called
    */
-  AllowanceRecalls(long term, Replica replica, @Nullable NodeCalls nodes) {
+  AllowanceRecalls(Term term, Replica replica, @Nullable NodeCalls nodes) {
     this.term = term;
     this.replica = replica;
     this.nodes = nodes;
@@ -93,50 +88,52 @@ final class AllowanceRecalls implements AutoCloseable {
         entrants.hasDirectory()
             ? fromAll((holders, node) -> List.of())
             : CompletableFuture.completedFuture(null);
-    return sent.thenApplyAsync(done -> measure(calls, operation), this::execute);
+    return sent.thenCompose(done -> measure(calls, operation));
   }
 
-  private void execute(Runnable task) {
-    try {
-      executor.execute(task);
-    } catch (RejectedExecutionException e) {
-      throw new NotLeading("this replica led before");
-    }
-  }
-
-  private Operation measure(NodeCalls calls, Operation operation) {
-    Operation.Builder measured = operation.toBuilder();
+  private CompletableFuture<Operation> measure(NodeCalls calls, Operation operation) {
     Map<Long, List<NodeId>> files =
         replica.read(names -> names.quotaHolders().entrants(operation).unmeasured());
-    try {
-      for (Map.Entry<Long, List<NodeId>> file : files.entrySet()) {
-        long bytes = 0;
-        for (NodeId primary : file.getValue()) {
-          bytes += allocatedBytes(calls, file.getKey(), primary.value());
-        }
-        if (bytes > 0) {
-          measured.addMeasuredBuilder().setInode(file.getKey()).setAllocatedBytes(bytes);
-        }
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the term is over
-      throw new NotLeading("this replica led before");
+    Operation.Builder measured = operation.toBuilder();
+    return term.forEach(
+            files.entrySet(),
+            file ->
+                allocatedBytes(calls, file.getKey(), file.getValue())
+                    .thenAccept(
+                        bytes -> {
+                          if (bytes > 0) {
+                            measured
+                                .addMeasuredBuilder()
+                                .setInode(file.getKey())
+                                .setAllocatedBytes(bytes);
+                          }
+                        }))
+        .thenApply(done -> measured.build());
+  }
+
+  private CompletableFuture<Long> allocatedBytes(NodeCalls calls, long inode, List<NodeId> hosts) {
+    CompletableFuture<Long> sum = CompletableFuture.completedFuture(0L);
+    for (NodeId host : hosts) {
+      sum = sum.thenCombine(allocatedBytes(calls, inode, host.value()), Long::sum);
     }
-    return measured.build();
+    return sum;
   }
 
   /** Of a host's part of a file; 0 if it has none. Repeats the call while the host lives. */
-  private long allocatedBytes(NodeCalls calls, long inode, int host) throws InterruptedException {
+  private CompletableFuture<Long> allocatedBytes(NodeCalls calls, long inode, int host) {
+    if (!replica.<Boolean>read(names -> names.quotaHolders().isLiving(host))) {
+      return CompletableFuture.completedFuture(0L);
+    }
     HomeCall stat =
         HomeCall.newBuilder().setInode(inode).setStat(Ping.getDefaultInstance()).build();
-    while (replica.<Boolean>read(names -> names.quotaHolders().isLiving(host))) {
-      Reply reply = calls.call(host, Request.newBuilder().setHome(stat), ATTEMPT);
-      if (reply != null) {
-        return reply.getHome().getStat().getAllocatedBytes();
-      }
-      Thread.sleep(PAUSE_MILLIS);
-    }
-    return 0;
+    return calls
+        .call(host, Request.newBuilder().setHome(stat), ATTEMPT)
+        .thenCompose(
+            reply ->
+                reply.isPresent()
+                    ? CompletableFuture.completedFuture(
+                        reply.get().getHome().getStat().getAllocatedBytes())
+                    : term.pause(PAUSE).thenCompose(over -> allocatedBytes(calls, inode, host)));
   }
 
   /** Chooses the allowances that a node has to return. */
@@ -149,43 +146,33 @@ final class AllowanceRecalls implements AutoCloseable {
     if (calls == null) {
       return CompletableFuture.completedFuture(null);
     }
-    try {
-      return CompletableFuture.allOf(
-          replica.<List<Integer>>read(names -> names.quotaHolders().busy()).stream()
-              .map(node -> CompletableFuture.runAsync(() -> recall(calls, node, choice), executor))
-              .toArray(CompletableFuture<?>[]::new));
-    } catch (RejectedExecutionException e) {
-      return CompletableFuture.failedFuture(new NotLeading("this replica led before"));
-    }
+    return CompletableFuture.allOf(
+        replica.<List<Integer>>read(names -> names.quotaHolders().busy()).stream()
+            .map(node -> term.repeat(() -> recall(calls, node, choice)))
+            .toArray(CompletableFuture<?>[]::new));
   }
 
-  /** Repeats the call while the node lives and has to return something. */
-  private void recall(NodeCalls calls, int node, Choice choice) {
-    try {
-      while (replica.<Boolean>read(names -> names.quotaHolders().busy().contains(node))) {
-        List<HostAllowance> wanted = replica.read(names -> choice.of(names.quotaHolders(), node));
-        Recall.Builder recall =
-            Recall.newBuilder()
-                .setTerm(term)
-                .setAllowances(HostAllowanceList.newBuilder().addAllAllowances(wanted));
-        Reply reply = calls.call(node, Request.newBuilder().setRecall(recall), ATTEMPT);
-        if (wanted.isEmpty() || (reply != null && reply.getErrno() == 0)) {
-          return;
-        }
-        if (reply != null && reply.getErrno() == Errno.ENOSPC.code()) {
-          return; // the log has no room for the return
-        }
-        Thread.sleep(PAUSE_MILLIS);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the term is over
-      throw new NotLeading("this replica led before");
+  /** Yields true if it is to be repeated: the node lives, and has to return something. */
+  private CompletableFuture<Boolean> recall(NodeCalls calls, int node, Choice choice) {
+    if (!replica.<Boolean>read(names -> names.quotaHolders().busy().contains(node))) {
+      return CompletableFuture.completedFuture(false);
     }
+    List<HostAllowance> wanted = replica.read(names -> choice.of(names.quotaHolders(), node));
+    Recall.Builder recall =
+        Recall.newBuilder()
+            .setTerm(term.number())
+            .setAllowances(HostAllowanceList.newBuilder().addAllAllowances(wanted));
+    return calls
+        .call(node, Request.newBuilder().setRecall(recall), ATTEMPT)
+        .thenCompose(
+            reply ->
+                wanted.isEmpty() || reply.filter(AllowanceRecalls::isFinal).isPresent()
+                    ? CompletableFuture.completedFuture(false)
+                    : term.pause(PAUSE).thenApply(over -> true));
   }
 
-  /** What is still waiting fails with {@link NotLeading}. Does not wait. */
-  @Override
-  public void close() {
-    executor.shutdownNow();
+  /** With ENOSPC, the log has no room for the return. */
+  private static boolean isFinal(Reply reply) {
+    return reply.getErrno() == 0 || reply.getErrno() == Errno.ENOSPC.code();
   }
 }

@@ -2,7 +2,6 @@ package io.regionfs.metaserver;
 
 import io.regionfs.meta.PartialLeases;
 import io.regionfs.meta.ReadReports;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.Delegations;
 import io.regionfs.metaserver.state.Namespace;
@@ -19,14 +18,13 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.function.Supplier;
@@ -40,9 +38,9 @@ import org.jspecify.annotations.Nullable;
  * reads an older one, on any host. In detail:
  *
  * <ul>
- *   <li><b>Grant.</b> An answer and its grant are made under the replica's read lock, so no change
- *       can come between them. The grant is in the table before the answer is sent.
- *   <li><b>Start of a change.</b> A change is registered under the replica's write lock, before
+ *   <li><b>Grant.</b> An answer and its grant are made in one event, so no change can come between
+ *       them. The grant is in the table before the answer is sent.
+ *   <li><b>Start of a change.</b> A change is registered in the event that applies it, before
  *       anybody can read it. Every other node with a lease on one of its inodes then owes an answer
  *       to a recall. A {@link PendingChange} is registered for all inodes of the change, leased or
  *       not: a command that changed two inodes must not be visible in one of them while the other
@@ -86,19 +84,19 @@ import org.jspecify.annotations.Nullable;
  *       leader.) A node that knows a term ignores grants of earlier terms. It drops all its grants
  *       when it hears of a later term in a recall, a renewal, a join or a grant.
  *   <li><b>A deposed leader that was stopped and continues</b> may have queries whose barrier has
- *       passed. It checks, under the replica's lock, that the log has not reported the end of its
- *       term. The log reports this before it applies commands of a later leader. So at worst such
- *       an answer has the state in which the next leader began, and the query was sent before that.
- *       Its grant belongs to the old term. Commands that are applied after the term are not
- *       answered, because only the new leader knows which changes are pending.
+ *       passed. The log reports the end of the term before it applies commands of a later leader,
+ *       and no event of the term runs after that. So at worst such an answer has the state in which
+ *       the next leader began, and the query was sent before that. Its grant belongs to the old
+ *       term. Commands that are applied after the term are not answered, because only the new
+ *       leader knows which changes are pending.
  *   <li><b>A node that restarts or joins again</b> has dropped its cache before it asks to join,
  *       and keeps no answer to an earlier query. A node that is not a member gets no grants.
  * </ul>
  *
- * <p>No thread waits here. The thread that ends a pending change continues what waited for it. This
- * cannot deadlock as long as nodes answer recalls without waiting for calls of their own.
+ * <p>The event that ends a pending change continues what waited for it. This cannot deadlock as
+ * long as nodes answer recalls without waiting for calls of their own.
  */
-final class CacheLeases implements AutoCloseable {
+final class CacheLeases {
   /** Fewer in a small heap. */
   static final int MOST_GRANTS = (int) Math.min(1_000_000, Runtime.getRuntime().maxMemory() >> 10);
 
@@ -110,27 +108,31 @@ final class CacheLeases implements AutoCloseable {
 
   private static final int BYTES_PER_GRANT = 10;
   private static final int ENVELOPE_BYTES = 64;
-  private static final long SECOND = 1_000_000_000L;
 
-  private final long term;
+  /** While a change is pending, the ends of cache leases are noticed this late at most. */
+  private static final Duration TICK = Duration.ofMillis(50);
+
+  private final Term term;
   private final Replica replica;
-  private final InstantSource clock;
   private final ServiceMetrics metrics;
-  private final GrantTable grants;
+  private final GrantTable grants = new GrantTable(MOST_GRANTS);
   private final RecallTracker recalls;
-  private final @Nullable Recaller recaller;
-  private final @Nullable AccessTimeNotifier accessTimes;
+  private final Alarm ticks;
+
+  /** Null: nothing can be recalled, so nothing is granted. */
+  private final @Nullable Outboxes outboxes;
+
   private final DelegationRecalls delegations;
   private final RemovalFences fences;
 
   /** The commands in progress. A repeated command gets the reply of the first. */
-  private final Map<Caller, Call> calls = new ConcurrentHashMap<>();
+  private final Map<Caller, Call> calls = new HashMap<>();
 
   /**
    * Nodes that have ended or started again, and may have lost bytes. Their files are recalled, so
    * that all hosts give the same answer, whatever they had cached.
    */
-  private final Set<Integer> endedHomes = ConcurrentHashMap.newKeySet();
+  private final Set<Integer> endedHomes = new HashSet<>();
 
   private record Caller(long client, long sequence) {}
 
@@ -140,12 +142,12 @@ final class CacheLeases implements AutoCloseable {
     final CompletableFuture<Reply> reply = new CompletableFuture<>();
 
     /** Whether the command was applied in this term. If so, its reply waits for {@link #hold}. */
-    volatile boolean applied;
+    boolean applied;
 
-    volatile @Nullable PendingChange hold;
+    @Nullable PendingChange hold;
 
     /** The partial lease on the file that the command has made. */
-    volatile @Nullable Grant grant;
+    @Nullable Grant grant;
 
     Call(Request request) {
       this.request = request;
@@ -162,36 +164,32 @@ final class CacheLeases implements AutoCloseable {
   }
 
   /**
-   * @param nodes for calls to nodes, the caller closes it; null: nothing can be recalled, so
-   *     nothing is granted
+   * @param nodes null: nodes cannot be called
+   * @param recentOpens hears of the opens that answers to recalls list
    */
   CacheLeases(
-      long term,
+      Term term,
       Duration cacheLease,
       Replica replica,
       @Nullable NodeCalls nodes,
       DelegationRecalls delegations,
       ProxyOpens opens,
-      InstantSource clock,
-      int mostGrants,
+      Consumer<List<RecentOpen>> recentOpens,
       ServiceMetrics metrics) {
     this.delegations = delegations;
     this.term = term;
     this.replica = replica;
-    this.clock = clock;
     this.metrics = metrics;
-    this.grants = new GrantTable(mostGrants);
     this.recalls = new RecallTracker(grants, cacheLease, COOLING, this::recallFrom);
-    this.fences = new RemovalFences(replica, recalls, opens, this::now);
-    this.recaller =
-        nodes == null ? null : new Recaller(term, recalls, nodes, opens, this::now, metrics);
-    this.accessTimes =
+    this.fences = new RemovalFences(replica, recalls, opens, term::now);
+    this.ticks = new Alarm(term, this::tick);
+    this.outboxes =
         nodes == null
             ? null
-            : new AccessTimeNotifier(
-                term, replica, nodes, node -> recalls.grantee(node, now()) != null);
-    if (recaller != null) {
-      recalls.start(replica.read(CacheLeases::living), now());
+            : new Outboxes(
+                new Outbox.Context(term, replica, nodes, recalls, opens, recentOpens, metrics));
+    if (outboxes != null) {
+      recalls.start(replica.read(CacheLeases::living), term.now());
     }
   }
 
@@ -203,20 +201,18 @@ final class CacheLeases implements AutoCloseable {
   }
 
   private void recallFrom(LeaseHolder holder) {
-    if (recaller != null) {
-      recaller.start(holder);
+    tell(holder.node(), outbox -> outbox.recallLeases(holder));
+    ticks.setWithin(TICK);
+  }
+
+  /** Adds something to a node's outbox, if nodes can be called. */
+  void tell(int node, Consumer<Outbox> addition) {
+    if (outboxes != null) {
+      addition.accept(outboxes.of(node));
     }
   }
 
-  private long now() {
-    Instant now = clock.instant();
-    return now.getEpochSecond() * SECOND + now.getNano();
-  }
-
-  /**
-   * Answers a query about names and inodes whose barrier has passed. Fails with {@link NotLeading}
-   * if the term is over.
-   */
+  /** Answers a query about names and inodes whose barrier has passed. */
   CompletableFuture<Reply> answer(Request request) {
     PendingChange hold = recalls.earlierTerms();
     if (hold == null) {
@@ -238,9 +234,6 @@ final class CacheLeases implements AutoCloseable {
 
   /** Returns the reply, or the {@link PendingChange} or {@link Delegated} to wait for. */
   private Object attempt(Namespace namespace, Request request) {
-    if (recalls.isClosed()) {
-      throw new NotLeading("this replica led before");
-    }
     Query query = request.getQuery();
     Reply reply = namespace.query(query);
     Delegations delegated = namespace.inodes().delegations();
@@ -260,10 +253,10 @@ final class CacheLeases implements AutoCloseable {
       }
       reply = withoutHeld(reply);
     }
-    if (request.getNode() == 0 || recaller == null) {
+    if (request.getNode() == 0 || outboxes == null) {
       return reply;
     }
-    long now = now();
+    long now = term.now();
     LeaseHolder holder = recalls.grantee(request.getNode(), now);
     if (holder == null || !namespace.nodes().isLiving(request.getNode())) {
       return reply;
@@ -305,31 +298,31 @@ final class CacheLeases implements AutoCloseable {
     int most = reply.hasPage() ? RpcTransport.MAX_CALL_BYTES : RpcTransport.MAX_MESSAGE_BYTES;
     int room = most - ENVELOPE_BYTES - reply.getSerializedSize();
     List<Long> granted = new ArrayList<>(inodes.size());
+    Set<Long> fenced = inodes.isEmpty() ? Set.of() : fences.fenced(namespace, holder.node());
     for (long inode : inodes) {
-      if (reply.getDelegatedList().contains(inode)) {
+      if (reply.getDelegatedList().contains(inode) || fenced.contains(inode)) {
         continue;
       }
       room -= BYTES_PER_GRANT;
-      if (room >= 0 && worthIt.test(inode) && grants.add(inode, holder.number())) {
+      if (room >= 0 && worthIt.test(inode) && grant(inode, holder)) {
         granted.add(inode);
       }
     }
-    Set<Long> fenced = granted.isEmpty() ? Set.of() : fences.fenced(namespace, holder.node());
-    granted.removeIf(fenced::contains); // what stays in the table costs a recall at most
     if (granted.isEmpty()) {
       return reply;
     }
     metrics.granted(granted.size());
     return reply.toBuilder()
-        .setGrant(Grant.newBuilder().setTerm(term).addAllInodes(granted))
+        .setGrant(Grant.newBuilder().setTerm(term.number()).addAllInodes(granted))
         .build();
   }
 
-  /** See {@link Recaller#onRecentOpens}. */
-  void onRecentOpens(Consumer<List<RecentOpen>> listener) {
-    if (recaller != null) {
-      recaller.onRecentOpens(listener);
+  /** False if the table is full. */
+  private boolean grant(long inode, LeaseHolder holder) {
+    if (grants.isNearlyFull()) {
+      ticks.setWithin(TICK);
     }
+    return grants.add(inode, holder.number());
   }
 
   /** See {@link RemovalFences#guard}. */
@@ -340,8 +333,7 @@ final class CacheLeases implements AutoCloseable {
 
   /**
    * Carries out a client's command, and answers it when no cache can show the old state any more.
-   * Fails as the proposal does, and with {@link NotLeading} if the term ends first; the command may
-   * have been carried out then.
+   * Fails as the proposal does.
    */
   @SuppressWarnings("FutureReturnValueIgnored") // the reply is what the caller has
   CompletableFuture<Reply> command(Request request, Supplier<CompletableFuture<Reply>> proposal) {
@@ -351,7 +343,7 @@ final class CacheLeases implements AutoCloseable {
     if (first != null) {
       return first.reply;
     }
-    propose(proposal)
+    Term.attempt(proposal)
         .thenCompose(reply -> held(call, call.withGrant(reply)))
         .whenComplete(
             (reply, failure) -> {
@@ -365,31 +357,16 @@ final class CacheLeases implements AutoCloseable {
     return call.reply;
   }
 
-  private static CompletableFuture<Reply> propose(Supplier<CompletableFuture<Reply>> proposal) {
-    try {
-      return proposal.get();
-    } catch (RuntimeException e) {
-      return CompletableFuture.failedFuture(e);
-    }
-  }
-
   private CompletableFuture<Reply> held(Call call, Reply reply) {
     Operation operation = call.request.getOperation();
-    if (recalls.isClosed()) {
-      return CompletableFuture.failedFuture(new NotLeading("this replica led before"));
-    }
-    PendingChange hold =
-        call.applied
-            ? call.hold
-            : replica.<@Nullable PendingChange>read(
-                namespace -> recalls.repeated(operation, reply));
+    PendingChange hold = call.applied ? call.hold : recalls.repeated(operation, reply);
     if (hold == null || AffectedInodes.isAboutNone(operation)) {
       return CompletableFuture.completedFuture(reply);
     }
     return hold.done().thenApply(over -> reply);
   }
 
-  /** Called after a command was applied, with the replica's write lock held. */
+  /** Called when a command was applied. */
   void changed(Command command, Reply reply, Changes changes) {
     Operation operation = command.getOperation();
     Call call = calls.get(new Caller(command.getClientId(), command.getSequence()));
@@ -415,13 +392,18 @@ final class CacheLeases implements AutoCloseable {
     }
     PendingChange hold =
         recalls.changed(
-            operation, reply, inodes, actor, inode -> call != null && call.forgot(inode), now());
+            operation,
+            reply,
+            inodes,
+            actor,
+            inode -> call != null && call.forgot(inode),
+            term.now());
     if (hold != null) {
       metrics.held();
     }
     if (operation.hasExpireNode()) {
       recalls.ended(operation.getExpireNode().getNode());
-      endedHomes.add(operation.getExpireNode().getNode());
+      onHomeEnded(operation.getExpireNode().getNode());
     }
     if (call != null) {
       // A repeated command changes nothing, and its reply may be outdated.
@@ -436,8 +418,8 @@ final class CacheLeases implements AutoCloseable {
   /** The node that has reported the read learns the new time from its reply. */
   private void accessed(long inode, int reporter) {
     for (int node : recalls.leasedTo(inode)) {
-      if (node != reporter && accessTimes != null) {
-        accessTimes.tell(node, inode);
+      if (node != reporter) {
+        tell(node, outbox -> outbox.tellOfAccess(inode));
       }
     }
   }
@@ -447,13 +429,13 @@ final class CacheLeases implements AutoCloseable {
     if (replica.<Boolean>read(names -> names.countsForQuota(file))) {
       return null;
     }
-    LeaseHolder holder = recaller == null ? null : recalls.grantee(node, now());
+    LeaseHolder holder = outboxes == null ? null : recalls.grantee(node, term.now());
     long key = PartialLeases.key(file);
-    if (holder == null || !grants.add(key, holder.number())) {
+    if (holder == null || !grant(key, holder)) {
       return null;
     }
     metrics.granted(1);
-    return Grant.newBuilder().setTerm(term).addInodes(key).build();
+    return Grant.newBuilder().setTerm(term.number()).addInodes(key).build();
   }
 
   /**
@@ -462,18 +444,23 @@ final class CacheLeases implements AutoCloseable {
    * a file open to hear that the file was ended.
    */
   private void grantTo(int node, long inode) {
-    LeaseHolder holder = recalls.grantee(node, now());
+    LeaseHolder holder = recalls.grantee(node, term.now());
     if (holder != null) {
-      grants.add(inode, holder.number());
+      grant(inode, holder);
     }
   }
 
   /** The node has joined in this term, and dropped its whole cache before. */
   void joined(int node) {
-    recalls.joined(node, now());
+    recalls.joined(node, term.now());
     if (replica.<Boolean>read(names -> names.inodes().countAtHome(node) > 0)) {
-      endedHomes.add(node);
+      onHomeEnded(node);
     }
+  }
+
+  private void onHomeEnded(int node) {
+    endedHomes.add(node);
+    ticks.setWithin(TICK);
   }
 
   /**
@@ -482,12 +469,12 @@ final class CacheLeases implements AutoCloseable {
    * @return whether its cache lease was extended
    */
   boolean renewed(int node) {
-    return recalls.extend(node, now());
+    return recalls.extend(node, term.now());
   }
 
   /** The node has reported that it leaves. Its cache is gone. */
   void left(int node) {
-    recalls.left(node, now());
+    recalls.left(node, term.now());
   }
 
   /** Whether a client's command that opens this inode is in progress. */
@@ -506,33 +493,21 @@ final class CacheLeases implements AutoCloseable {
     return grants.size();
   }
 
-  /**
-   * Ends what ends by time alone: cache leases and {@link #COOLING}. To be called a few times per
-   * {@link #COOLING}.
-   */
+  /** Ends what ends by time alone: cache leases and {@link #COOLING}. */
   void tick() {
-    recalls.tick(now());
+    recalls.tick(term.now());
     for (int home : List.copyOf(endedHomes)) {
       endedHomes.remove(home);
       replica
           .<List<Long>>read(names -> leasedAt(names, home))
-          .forEach(file -> recalls.recallUnchanged(file, now()));
+          .forEach(file -> recalls.recallUnchanged(file, term.now()));
+    }
+    if (recalls.waitsForTime()) {
+      ticks.setWithin(TICK);
     }
   }
 
   private List<Long> leasedAt(Namespace names, int home) {
     return grants.inodes(inode -> names.hasBytesAt(inode, home));
-  }
-
-  /** Ends the term: pending replies fail with {@link NotLeading}. Does not wait. */
-  @Override
-  public void close() {
-    recalls.close();
-    if (recaller != null) {
-      recaller.close();
-    }
-    if (accessTimes != null) {
-      accessTimes.close();
-    }
   }
 }

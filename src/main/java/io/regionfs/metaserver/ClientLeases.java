@@ -6,13 +6,10 @@ import io.regionfs.proto.EndSessions;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.InstantSource;
-import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,79 +27,59 @@ final class ClientLeases {
   /** How often silent clients are looked for, per session lease. */
   private static final int SWEEPS_PER_LEASE = 20;
 
-  private final Duration lease;
+  private final long leaseNanos;
   private final Replica replica;
   private final Proposals proposals;
-  private final InstantSource clock;
-  private final Map<Long, Instant> heard = new ConcurrentHashMap<>();
+  private final Term term;
 
-  /** Used only by the thread that calls {@link #sweep}. */
-  private Instant lastSweep;
+  /** Times are those of {@link Term#now}. */
+  private final Map<Long, Long> heard = new HashMap<>();
+
+  private long lastSweep;
 
   /** The time from which the silence of a client counts that has not called in this term. */
-  private Instant start;
+  private long start;
 
-  /**
-   * The time that is recorded for calls. It is updated by {@link #sweep}, so a call does not read a
-   * clock.
-   */
-  private volatile Instant now;
-
-  ClientLeases(Duration lease, Replica replica, Proposals proposals, InstantSource clock) {
-    this.lease = lease;
+  ClientLeases(Duration lease, Replica replica, Proposals proposals, Term term) {
+    this.leaseNanos = lease.toNanos();
     this.replica = replica;
     this.proposals = proposals;
-    this.clock = clock;
-    this.now = clock.instant();
-    this.start = now;
-    this.lastSweep = now;
+    this.term = term;
+    this.start = term.now();
+    this.lastSweep = start;
   }
 
   /** Called for each call of the client. */
   void heard(long client) {
-    Instant tick = now;
-    if (client != 0 && !tick.equals(heard.get(client))) {
-      heard.put(client, tick);
+    if (client != 0) {
+      heard.put(client, term.now());
     }
   }
 
   /** Ends the sessions of clients that have been silent for longer than the lease. */
   @SuppressWarnings("FutureReturnValueIgnored") // a later sweep repeats a failed command
   void sweep() {
-    Instant instant = clock.instant();
-    now = instant;
-    Duration passed = Duration.between(lastSweep, instant);
-    if (passed.compareTo(lease.dividedBy(SWEEPS_PER_LEASE)) < 0) {
+    long now = term.now();
+    long passed = now - lastSweep;
+    if (passed < leaseNanos / SWEEPS_PER_LEASE) {
       return;
     }
-    lastSweep = instant;
-    if (passed.compareTo(lease.dividedBy(2)) > 0) {
+    lastSweep = now;
+    if (passed > leaseNanos / 2) {
       // This process was stopped: calls may have arrived that it has not read yet.
-      start = instant;
+      start = now;
       heard.clear();
       return;
     }
-    List<Long> silent = silent(instant);
+    List<Long> silent =
+        replica.<List<Long>>read(Namespace::clients).stream()
+            .filter(client -> now - heard.getOrDefault(client, start) > leaseNanos)
+            .limit(MOST_AT_ONCE)
+            .toList();
+    heard.values().removeIf(last -> now - last > leaseNanos);
     if (!silent.isEmpty()) {
       end(silent).whenComplete((reply, failure) -> report(silent, failure));
     }
-  }
-
-  private List<Long> silent(Instant instant) {
-    List<Long> clients = replica.read(Namespace::clients);
-    List<Long> silent = new ArrayList<>();
-    for (long client : clients) {
-      Instant last = heard.getOrDefault(client, start);
-      if (silent.size() < MOST_AT_ONCE && isOver(last, instant)) {
-        silent.add(client);
-      }
-    }
-    heard.values().removeIf(last -> isOver(last, instant));
-    return silent;
-  }
-
-  private boolean isOver(Instant last, Instant instant) {
-    return Duration.between(last, instant).compareTo(lease) > 0;
   }
 
   private CompletableFuture<Reply> end(List<Long> clients) {

@@ -12,8 +12,6 @@ import java.util.Map;
  * read although the log is full. These operations enter the log before the next command that it
  * accepts, so a file is not removed while a node reads it. The list is lost when the leader's term
  * ends; then a file may be removed while it is read, unless it is open under a lease.
- *
- * <p>Not safe for use by several threads.
  */
 final class DeferredOpens {
   /** If so many operations are deferred, no more files are opened. */

@@ -1,7 +1,6 @@
 package io.regionfs.metaserver;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.EvictionIndex;
 import io.regionfs.metaserver.state.EvictionSweep;
 import io.regionfs.metaserver.state.FixedReplies;
@@ -12,20 +11,14 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.EvictReason;
 import io.regionfs.proto.LostBytes;
-import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -33,10 +26,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the {@link EvictionSweep}s of one term in a thread of its own, and removes the files that
- * have expired or are lost. It rests while no directory evicts.
+ * Runs the {@link EvictionSweep}s of one term, and removes the files that have expired or are lost.
+ *
+ * <pre>
+ * resting  → walking    a sweep was asked for, or a pause is over while a directory evicts
+ * walking  → removing   it has seen all files, a few in each event
+ * removing → resting    the files are gone, or a command has failed
+ * </pre>
  */
-final class EvictionSweeper implements AutoCloseable {
+final class EvictionSweeper {
   private static final Logger LOG = LoggerFactory.getLogger(EvictionSweeper.class);
   private static final long LONGEST_PAUSE_MILLIS = 10_000;
 
@@ -52,33 +50,36 @@ final class EvictionSweeper implements AutoCloseable {
   /** In this time, a host with a cached replica of a lost sealed file has restored it. */
   private static final long RESTORE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
+  private final Term term;
   private final Replica replica;
   private final EvictionIndex index;
   private final Evictor evictor;
   private final DelegationRecalls delegations;
   private final LongSupplier clock;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("eviction-sweeps"));
+  private final Alarm nextSweep;
 
   /** Living hosts that lack the bytes of a file. A report ends with the version of the layout. */
-  private final Map<Long, Missing> missing = new ConcurrentHashMap<>();
+  private final Map<Long, Missing> missing = new HashMap<>();
 
-  /** Until when lost sealed files stay, by System.nanoTime. */
-  private final Map<Long, Long> restorableUntil = new ConcurrentHashMap<>();
+  /** Until when lost sealed files stay, by {@link Term#now}. */
+  private final Map<Long, Long> restorableUntil = new HashMap<>();
 
   /** Files that were removed with their host, and that may still be open. */
-  private final Set<Long> vanished = ConcurrentHashMap.newKeySet();
+  private final Set<Long> vanished = new HashSet<>();
 
   /** Sweeps that were asked for, and recalls of directories, that have not ended. */
-  private final AtomicInteger unfinished = new AtomicInteger();
+  private int unfinished;
 
   /** Completes after the sweep that was asked for and has not begun. */
-  private final AtomicReference<@Nullable CompletableFuture<Void>> asked = new AtomicReference<>();
+  private @Nullable CompletableFuture<Void> asked;
 
-  private volatile long notBefore = System.nanoTime();
+  private boolean sweeping;
+  private long notBefore;
 
-  /** Only the thread uses it. */
-  private @Nullable Future<?> periodic;
+  /** How long the steps of the last walk have taken. */
+  private long walkNanos;
+
+  private long pauseMillis;
 
   private record Missing(long layoutVersion, Set<NodeId> hosts) {}
 
@@ -86,11 +87,15 @@ final class EvictionSweeper implements AutoCloseable {
    * @param clock the time of day, in nanoseconds since 1970
    */
   EvictionSweeper(
+      Term term,
       Replica replica,
       EvictionIndex index,
       Evictor evictor,
       DelegationRecalls delegations,
       LongSupplier clock) {
+    this.term = term;
+    this.nextSweep = new Alarm(term, this::beginSweep);
+    this.notBefore = term.now();
     this.replica = replica;
     this.index = index;
     this.evictor = evictor;
@@ -98,99 +103,109 @@ final class EvictionSweeper implements AutoCloseable {
     this.clock = clock;
   }
 
-  /** Asks for a sweep, and does not wait. The result completes when the sweep has ended. */
+  /** Asks for a sweep. The result completes when the sweep has ended. */
   @CanIgnoreReturnValue
   CompletableFuture<Void> soon() {
-    CompletableFuture<Void> mine = new CompletableFuture<>();
-    CompletableFuture<Void> earlier = asked.compareAndExchange(null, mine);
-    if (earlier != null) {
-      return earlier;
+    if (asked == null) {
+      asked = new CompletableFuture<>();
+      unfinished++;
+      nextSweep.setWithin(Duration.ofNanos(notBefore - term.now()));
     }
-    unfinished.incrementAndGet();
-    Runnable task =
-        () -> {
-          asked.set(null);
-          sweep();
-          unfinished.decrementAndGet();
-          mine.complete(null);
-        };
-    try {
-      var unused = thread.schedule(task, notBefore - System.nanoTime(), TimeUnit.NANOSECONDS);
-    } catch (RejectedExecutionException e) {
-      mine.completeExceptionally(new NotLeading("this replica led before"));
-    }
-    return mine;
+    return asked;
   }
 
   /** Whether the index is about to get further files. */
   boolean isBehind() {
-    return unfinished.get() > 0;
+    return unfinished > 0;
   }
 
-  private void sweep() {
-    long pause = LONGEST_PAUSE_MILLIS;
-    try {
-      long start = System.nanoTime();
-      EvictionSweep sweep =
-          replica.read(names -> new EvictionSweep(names, index, clock.getAsLong(), this::isLost));
-      while (replica.<Boolean>read(sweep::step)) {
-        if (Thread.interrupted()) {
-          throw new InterruptedException();
-        }
-      }
-      long took = System.nanoTime() - start;
-      notBefore = System.nanoTime() + BUSY_FACTOR * took;
-      pause =
-          Math.min(pause / MILLIS_PER_TTL_SECOND, sweep.shortestTtlSeconds())
-              * MILLIS_PER_TTL_SECOND;
-      pause = Math.max(pause, IDLE_FACTOR * TimeUnit.NANOSECONDS.toMillis(took));
-      recall(sweep.delegated());
-      remove(sweep);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the term is over
-    } catch (RuntimeException e) {
-      LOG.warn("Expired and lost files are removed later: {}", Proposals.cause(e).toString());
+  private void beginSweep() {
+    if (sweeping) {
+      return;
     }
-    again(pause);
+    sweeping = true;
+    walkNanos = 0;
+    pauseMillis = LONGEST_PAUSE_MILLIS;
+    CompletableFuture<Void> askedFor = asked;
+    asked = null;
+    var unused =
+        Term.attempt(this::sweep).whenComplete((done, failure) -> endSweep(askedFor, failure));
   }
 
-  private void remove(EvictionSweep sweep) throws InterruptedException {
+  private CompletableFuture<Void> sweep() {
+    EvictionSweep sweep =
+        replica.read(names -> new EvictionSweep(names, index, clock.getAsLong(), this::isLost));
+    return term.repeat(() -> step(sweep))
+        .thenCompose(
+            walked -> {
+              notBefore = term.now() + BUSY_FACTOR * walkNanos;
+              long ttl = Math.min(pauseMillis / MILLIS_PER_TTL_SECOND, sweep.shortestTtlSeconds());
+              pauseMillis =
+                  Math.max(
+                      ttl * MILLIS_PER_TTL_SECOND,
+                      IDLE_FACTOR * TimeUnit.NANOSECONDS.toMillis(walkNanos));
+              recall(sweep.delegated());
+              return remove(sweep);
+            });
+  }
+
+  /** Yields whether files are left. */
+  private CompletableFuture<Boolean> step(EvictionSweep sweep) {
+    long start = term.now();
+    boolean more = replica.read(sweep::step);
+    walkNanos += term.now() - start;
+    return more
+        ? term.pause(Duration.ZERO).thenApply(over -> true)
+        : CompletableFuture.completedFuture(false);
+  }
+
+  private CompletableFuture<Void> remove(EvictionSweep sweep) {
     sweep.lost().forEach(victim -> vanished.add(victim.getInode()));
-    List<Long> lost = evictor.evict(EvictReason.EVICT_REASON_LOST, sweep.lost(), 0);
-    if (!lost.isEmpty()) {
-      LOG.info("{} files of lost hosts were evicted", lost.size());
-    }
-    var unused = evictor.evict(EvictReason.EVICT_REASON_AGE, sweep.expired(), 0);
-    vanished.removeIf(this::isGone);
-    missing.keySet().removeIf(this::isGone);
-    restorableUntil.keySet().removeIf(this::isGone);
+    return evictor
+        .evict(EvictReason.EVICT_REASON_LOST, sweep.lost(), 0)
+        .thenCompose(
+            lost -> {
+              if (!lost.isEmpty()) {
+                LOG.info("{} files of lost hosts were evicted", lost.size());
+              }
+              return evictor.evict(EvictReason.EVICT_REASON_AGE, sweep.expired(), 0);
+            })
+        .thenRun(
+            () -> {
+              vanished.removeIf(this::isGone);
+              missing.keySet().removeIf(this::isGone);
+              restorableUntil.keySet().removeIf(this::isGone);
+            });
   }
 
   private boolean isGone(long file) {
     return replica.read(names -> names.isGone(file));
   }
 
-  private void again(long pauseMillis) {
-    if (periodic != null) {
-      periodic.cancel(false);
+  private void endSweep(@Nullable CompletableFuture<Void> askedFor, @Nullable Throwable failure) {
+    sweeping = false;
+    if (failure != null) {
+      LOG.warn("Expired and lost files are removed later: {}", Proposals.cause(failure).toString());
     }
-    try {
-      if (replica.<Boolean>read(EvictionIndex::isNeeded)) {
-        periodic = thread.schedule(this::sweep, pauseMillis, TimeUnit.MILLISECONDS);
-      }
-    } catch (RejectedExecutionException e) {
-      LOG.debug("The term is over", e);
+    if (asked != null) {
+      nextSweep.setWithin(Duration.ofNanos(notBefore - term.now()));
+    } else if (replica.<Boolean>read(EvictionIndex::isNeeded)) {
+      nextSweep.setWithin(Duration.ofMillis(pauseMillis));
+    }
+    if (askedFor != null) {
+      unfinished--;
+      askedFor.complete(null);
     }
   }
 
   /** If their holder is away, the next sweep asks again. */
   private void recall(List<Long> directories) {
     if (!directories.isEmpty()) {
-      unfinished.incrementAndGet();
+      unfinished++;
       var unused =
           delegations
               .afterReturn(0, directories, () -> soon().thenApply(swept -> FixedReplies.DONE))
-              .whenComplete((reply, failure) -> unfinished.decrementAndGet());
+              .whenComplete((reply, failure) -> unfinished--);
     }
   }
 
@@ -211,7 +226,7 @@ final class EvictionSweeper implements AutoCloseable {
             restorableUntil.remove(file);
             return false;
           }
-          long now = System.nanoTime();
+          long now = term.now();
           return !names.isSealed(file)
               || now - restorableUntil.computeIfAbsent(file, key -> now + RESTORE_NANOS) >= 0;
         });
@@ -243,20 +258,10 @@ final class EvictionSweeper implements AutoCloseable {
 
   /** Whether an open file that gives EIO has lost all its names with its host, by now. */
   CompletableFuture<Boolean> hasVanished(long file) {
-    restorableUntil.put(file, System.nanoTime()); // the reader has found no cached replica
+    restorableUntil.put(file, term.now()); // the reader has found no cached replica
     return (index.contains(file) ? soon() : CompletableFuture.<Void>completedFuture(null))
         .thenApply(
             swept ->
                 vanished.contains(file) && replica.<Boolean>read(names -> !names.hasName(file)));
-  }
-
-  /** Does not wait. */
-  @Override
-  public void close() {
-    thread.shutdownNow();
-    CompletableFuture<Void> waiting = asked.get();
-    if (waiting != null) {
-      waiting.completeExceptionally(new NotLeading("this replica led before"));
-    }
   }
 }

@@ -1,7 +1,6 @@
 package io.regionfs.metaserver;
 
 import io.regionfs.meta.Messages;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.EvictionIndex;
 import io.regionfs.metaserver.state.FixedReplies;
@@ -22,36 +21,31 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Room;
 import io.regionfs.proto.RoomNeed;
-import io.regionfs.threads.DaemonThreads;
-import java.time.InstantSource;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Makes room in directories that evict, for one term: for hosts that ask, and for quotas that are
- * used up or nearly so. One thread chooses and removes the files, so requests that arrive together
- * share a batch. Safe for use by many threads; no caller waits.
+ * used up or nearly so. One task at a time chooses and removes files, so requests that arrive
+ * together share a batch.
  */
-final class Evictions implements AutoCloseable {
+final class Evictions {
   private static final Logger LOG = LoggerFactory.getLogger(Evictions.class);
 
   /** How long a request waits for files that are being closed, or that a sweep is about to find. */
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  private static final long PAUSE_MILLIS = 20;
+  private static final Duration PAUSE = Duration.ofMillis(20);
 
   /** After this time, the load that a host has reported shows an eviction. */
   private static final long LOADS_NANOS = TimeUnit.MILLISECONDS.toNanos(700);
@@ -62,43 +56,45 @@ final class Evictions implements AutoCloseable {
   /** Between two tasks that nobody waits for, unless the first has evicted something. */
   private static final long REST_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+  private final Term term;
   private final Replica replica;
-  private final InstantSource wall;
   private final EvictionIndex index = new EvictionIndex();
   private final HostRoom hosts;
   private final Evictor evictor;
   private final EvictionSweeper sweeper;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("evictions"));
-  private final Set<CompletableFuture<?>> pending = ConcurrentHashMap.newKeySet();
-  private final Chore quotaReserve = new Chore();
-  private final Chore nextHomes = new Chore();
+  private final Chore quotaReserve;
+  private final Chore nextHomes;
 
-  /** When a host last got room, by System.nanoTime. Only the thread uses it. */
+  /** When a host last got room, by {@link Term#now}. */
   private final Map<Integer, Long> relievedAt = new HashMap<>();
 
-  /** When files were last evicted by the load of their host alone. Only the thread uses it. */
-  private long chosenHostAt = System.nanoTime() - LOADS_NANOS;
+  /** When files were last evicted by the load of their host alone. */
+  private long chosenHostAt;
 
-  private volatile boolean needed;
+  /** Completes when the tasks so far have ended. */
+  private CompletableFuture<?> tasks = CompletableFuture.completedFuture(null);
+
+  private boolean needed;
 
   /** What {@link Evictions} uses of the leader's other parts. */
   record Parts(
       Proposals proposals, CacheLeases caches, DelegationRecalls delegations, Leases leases) {}
 
   /**
-   * @param nodes for calls to nodes, the caller closes it; null: nodes cannot be called
+   * @param nodes null: nodes cannot be called
    */
-  Evictions(Replica replica, Parts parts, @Nullable NodeCalls nodes, InstantSource wall) {
+  Evictions(Term term, Replica replica, Parts parts, @Nullable NodeCalls nodes) {
+    this.term = term;
     this.replica = replica;
-    this.wall = wall;
-    this.hosts = new HostRoom(parts.leases);
-    this.evictor = new Evictor(replica, parts.proposals, parts.caches, index, nodes);
-    this.sweeper = new EvictionSweeper(replica, index, evictor, parts.delegations, this::now);
-    parts.caches.onRecentOpens(this::opened);
+    this.hosts = new HostRoom(term, parts.leases);
+    this.evictor = new Evictor(term, replica, parts.proposals, parts.caches, index, nodes);
+    this.sweeper = new EvictionSweeper(term, replica, index, evictor, parts.delegations, this::now);
+    this.quotaReserve = new Chore();
+    this.nextHomes = new Chore();
+    this.chosenHostAt = term.now() - LOADS_NANOS;
   }
 
-  /** To be called when the term has begun, and {@link #applied} hears of all commands. */
+  /** To be called when the term begins. */
   void start() {
     if (replica.<Boolean>read(names -> needed = EvictionIndex.isNeeded(names))) {
       sweeper.soon();
@@ -106,10 +102,10 @@ final class Evictions implements AutoCloseable {
   }
 
   private long now() {
-    return Messages.nanos(Messages.time(wall.instant()));
+    return Messages.nanos(Messages.time(term.timeOfDay()));
   }
 
-  /** Called after a command was applied, with the replica's write lock held. */
+  /** Called when a command was applied. */
   void applied(Command command, Reply reply, Changes changes) {
     index.onRevision(command.getRevision());
     boolean before = needed;
@@ -132,14 +128,17 @@ final class Evictions implements AutoCloseable {
     return replica.read(names -> question.apply(new VictimChoice(names, index, now())));
   }
 
-  /** Returns whether any file is gone. */
-  private boolean evict(Chosen chosen, int awaitedHost) throws InterruptedException {
-    return !evictor.evict(EvictReason.EVICT_REASON_ROOM, chosen.victims(), awaitedHost).isEmpty();
+  /** Yields whether any file is gone. */
+  private CompletableFuture<Boolean> evict(Chosen chosen, int awaitedHost) {
+    return evictor
+        .evict(EvictReason.EVICT_REASON_ROOM, chosen.victims(), awaitedHost)
+        .thenApply(gone -> !gone.isEmpty());
   }
 
   // ---- what nodes tell and hear
 
-  private void opened(List<RecentOpen> opens) {
+  /** A node has reported these opens. */
+  void opened(List<RecentOpen> opens) {
     long now = now();
     for (RecentOpen open : opens) {
       index.opened(
@@ -176,7 +175,7 @@ final class Evictions implements AutoCloseable {
     if (!hosts.areAllFull()) {
       return Evictable.getDefaultInstance();
     }
-    nextHomes.run(this::findNextHomes);
+    nextHomes.run(() -> CompletableFuture.completedFuture(findNextHomes()));
     return Evictable.newBuilder().setNextHome(hosts.nextHome(node)).build();
   }
 
@@ -217,7 +216,7 @@ final class Evictions implements AutoCloseable {
           .thenApply(is -> is ? gone : FixedReplies.DONE);
     }
     MakeRoom ask = operation.getMakeRoom();
-    long arrived = System.nanoTime();
+    long arrived = term.now();
     hosts.asked(ask);
     return attempts(() -> atHost(ask, arrived), Room.getDefaultInstance())
         .thenApply(room -> Reply.newBuilder().setRoom(room).build());
@@ -225,42 +224,51 @@ final class Evictions implements AutoCloseable {
 
   // ---- room
 
-  private @Nullable Room atHost(MakeRoom ask, long arrived) throws InterruptedException {
+  private CompletableFuture<Optional<Room>> atHost(MakeRoom ask, long arrived) {
     Long relieved = relievedAt.get(ask.getHost());
     if (relieved != null && relieved - arrived > 0 && HostRoom.isForNamedHost(ask)) {
-      return Room.newBuilder().setMade(true).build();
+      return result(Room.newBuilder().setMade(true).build());
     }
-    if (!HostRoom.isForNamedHost(ask) && System.nanoTime() - chosenHostAt < LOADS_NANOS) {
-      return null;
+    if (!HostRoom.isForNamedHost(ask) && term.now() - chosenHostAt < LOADS_NANOS) {
+      return notYet();
     }
-    for (int i = 0; i < MOST_CHOICES; i++) {
-      HostRoom.Pool pool = hosts.pool();
-      Layout file = replica.read(names -> names.layoutOf(ask.getInode()));
-      HostRoom.Plan plan = choose(choice -> pool.plan(ask, choice, file));
-      Chosen chosen = plan.chosen();
-      Room.Builder room =
-          Room.newBuilder()
-              .setHost(plan.host())
-              .setFreeBytes(hosts.freeBytes(plan.host()) + chosen.bytes());
-      if (chosen.victims().isEmpty()) {
-        boolean waits =
-            ask.getNeed() == RoomNeed.ROOM_NEED_AT_HOST && (chosen.closing() || sweeper.isBehind());
-        return waits ? null : room.build();
-      }
-      if (evict(chosen, plan.host())) {
-        boolean unused = findNextHomes();
-        relievedAt.put(plan.host(), System.nanoTime());
-        chosenHostAt = HostRoom.isForNamedHost(ask) ? chosenHostAt : System.nanoTime();
-        return room.setMade(true).build();
-      }
+    return evictAtHost(ask, MOST_CHOICES);
+  }
+
+  private CompletableFuture<Optional<Room>> evictAtHost(MakeRoom ask, int choicesLeft) {
+    if (choicesLeft == 0) {
+      return notYet();
     }
-    return null;
+    HostRoom.Pool pool = hosts.pool();
+    Layout file = replica.read(names -> names.layoutOf(ask.getInode()));
+    HostRoom.Plan plan = choose(choice -> pool.plan(ask, choice, file));
+    Chosen chosen = plan.chosen();
+    Room.Builder room =
+        Room.newBuilder()
+            .setHost(plan.host())
+            .setFreeBytes(hosts.freeBytes(plan.host()) + chosen.bytes());
+    if (chosen.victims().isEmpty()) {
+      boolean waits =
+          ask.getNeed() == RoomNeed.ROOM_NEED_AT_HOST && (chosen.closing() || sweeper.isBehind());
+      return waits ? notYet() : result(room.build());
+    }
+    return evict(chosen, plan.host())
+        .thenCompose(
+            any -> {
+              if (!any) {
+                return evictAtHost(ask, choicesLeft - 1);
+              }
+              boolean unused = findNextHomes();
+              relievedAt.put(plan.host(), term.now());
+              chosenHostAt = HostRoom.isForNamedHost(ask) ? chosenHostAt : term.now();
+              return result(room.setMade(true).build());
+            });
   }
 
   /** Completes with true if the quotas have room for the command now, perhaps by eviction. */
   CompletableFuture<Boolean> makeRoomFor(Operation operation) {
     return needed
-        ? attempts(() -> underQuotas(operation), false)
+        ? attempts(() -> underQuotas(operation, MOST_CHOICES), false)
         : CompletableFuture.completedFuture(false);
   }
 
@@ -268,91 +276,76 @@ final class Evictions implements AutoCloseable {
     return needed;
   }
 
-  private @Nullable Boolean underQuotas(Operation operation) throws InterruptedException {
-    for (int i = 0; i < MOST_CHOICES; i++) {
-      Chosen chosen = choose(choice -> choice.forQuotas(operation));
-      if (chosen.victims().isEmpty()) {
-        boolean waits = !chosen.enough() && (chosen.closing() || sweeper.isBehind());
-        return waits ? null : chosen.enough();
-      }
-      boolean unused = evict(chosen, 0);
+  private CompletableFuture<Optional<Boolean>> underQuotas(Operation operation, int choicesLeft) {
+    if (choicesLeft == 0) {
+      return notYet();
     }
-    return null;
+    Chosen chosen = choose(choice -> choice.forQuotas(operation));
+    if (chosen.victims().isEmpty()) {
+      boolean waits = !chosen.enough() && (chosen.closing() || sweeper.isBehind());
+      return waits ? notYet() : result(chosen.enough());
+    }
+    return evict(chosen, 0).thenCompose(any -> underQuotas(operation, choicesLeft - 1));
   }
 
-  // ---- the thread
+  // ---- tasks
 
-  /** Work for the thread. */
-  private interface Task<T> {
-    /** Null: the attempt is to be repeated in a moment. */
-    @Nullable T run() throws InterruptedException;
+  private static <T> CompletableFuture<Optional<T>> result(T value) {
+    return CompletableFuture.completedFuture(Optional.of(value));
+  }
+
+  /** The attempt is to be repeated in a moment. */
+  private static <T> CompletableFuture<Optional<T>> notYet() {
+    return CompletableFuture.completedFuture(Optional.empty());
+  }
+
+  /** Begins a task when the earlier ones have ended, in an event of its own. */
+  private <T> CompletableFuture<T> enqueue(Supplier<CompletableFuture<T>> task) {
+    CompletableFuture<T> result = tasks.thenComposeAsync(ended -> task.get(), term);
+    tasks = result.handle((value, failure) -> true);
+    return result;
   }
 
   /** Repeats a task until it has a result, or the patience is over. Other tasks run in between. */
-  @SuppressWarnings("CollectionUndefinedEquality") // by identity
-  private <T> CompletableFuture<T> attempts(Task<T> task, T otherwise) {
-    CompletableFuture<T> result = new CompletableFuture<>();
-    pending.add(result);
-    attempt(task, otherwise, result, System.nanoTime() + PATIENCE_NANOS, 0);
-    return result.whenComplete((value, failure) -> pending.remove(result));
+  private <T> CompletableFuture<T> attempts(
+      Supplier<CompletableFuture<Optional<T>>> task, T otherwise) {
+    return attemptsUntil(term.now() + PATIENCE_NANOS, task)
+        .thenApply(value -> value.orElse(otherwise));
   }
 
-  private <T> void attempt(
-      Task<T> task, T otherwise, CompletableFuture<T> result, long deadline, long pauseMillis) {
-    Runnable once =
-        () -> {
-          try {
-            T value = task.run();
-            if (value == null && System.nanoTime() - deadline < 0) {
-              attempt(task, otherwise, result, deadline, PAUSE_MILLIS);
-            } else {
-              result.complete(value == null ? otherwise : value);
-            }
-          } catch (InterruptedException | RejectedExecutionException e) {
-            result.completeExceptionally(new NotLeading("this replica led before"));
-          } catch (RuntimeException e) {
-            result.completeExceptionally(e);
-          }
-        };
-    try {
-      var unused = thread.schedule(once, pauseMillis, TimeUnit.MILLISECONDS);
-    } catch (RejectedExecutionException e) {
-      result.completeExceptionally(new NotLeading("this replica led before"));
-    }
+  private <T> CompletableFuture<Optional<T>> attemptsUntil(
+      long deadline, Supplier<CompletableFuture<Optional<T>>> task) {
+    return enqueue(task)
+        .thenCompose(
+            value ->
+                value.isEmpty() && term.now() - deadline < 0
+                    ? term.pause(PAUSE).thenCompose(over -> attemptsUntil(deadline, task))
+                    : CompletableFuture.completedFuture(value));
   }
 
   /** Work that nobody waits for. It is left out while the last of its kind runs or rests. */
   private final class Chore {
-    private final AtomicBoolean running = new AtomicBoolean();
-    private volatile long restsUntil = System.nanoTime();
+    private boolean running;
+    private long restsUntil = term.now();
 
     /**
-     * @param task returns whether it may run again at once
+     * @param task yields whether it may run again at once
      */
-    void run(Task<Boolean> task) {
-      if (System.nanoTime() - restsUntil >= 0 && running.compareAndSet(false, true)) {
-        var unused =
-            Evictions.this
-                .<Boolean>attempts(task, false)
-                .whenComplete(
-                    (again, failure) -> {
-                      if (failure != null) {
-                        LOG.debug("Nothing was evicted ahead", failure);
-                      }
-                      restsUntil = System.nanoTime() + (failure == null && again ? 0 : REST_NANOS);
-                      running.set(false);
-                    });
+    void run(Supplier<CompletableFuture<Boolean>> task) {
+      if (running || term.now() - restsUntil < 0) {
+        return;
       }
+      running = true;
+      var unused =
+          enqueue(task)
+              .whenComplete(
+                  (again, failure) -> {
+                    if (failure != null) {
+                      LOG.debug("Nothing was evicted ahead", failure);
+                    }
+                    restsUntil = term.now() + (failure == null && again ? 0 : REST_NANOS);
+                    running = false;
+                  });
     }
-  }
-
-  /** What is still waiting fails with {@link NotLeading}. Does not wait. */
-  @Override
-  public void close() {
-    thread.shutdownNow();
-    sweeper.close();
-    evictor.close();
-    pending.forEach(
-        result -> result.completeExceptionally(new NotLeading("this replica led before")));
   }
 }

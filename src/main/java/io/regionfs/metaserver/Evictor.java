@@ -12,49 +12,44 @@ import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Victim;
-import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Removes chosen files: it has their leases recalled, commits the command, and tells their hosts to
- * free the memory. Its methods wait, so only threads of {@link Evictions} call them.
+ * free the memory.
  */
-final class Evictor implements AutoCloseable {
+final class Evictor {
   /** The victims of one command, and their size in it. */
   private static final int MOST_VICTIMS = 1_000;
 
   private static final int MOST_BYTES = 256 << 10;
 
-  private static final long COMMIT_SECONDS = 60;
   private static final Duration DROP_ATTEMPT = Duration.ofSeconds(1);
 
+  private final Term term;
   private final Replica replica;
   private final Proposals proposals;
   private final CacheLeases caches;
   private final EvictionIndex index;
   private final @Nullable NodeCalls nodes;
-  private final ExecutorService drops =
-      Executors.newCachedThreadPool(DaemonThreads.numbered("eviction-drop"));
 
   Evictor(
+      Term term,
       Replica replica,
       Proposals proposals,
       CacheLeases caches,
       EvictionIndex index,
       @Nullable NodeCalls nodes) {
+    this.term = term;
     this.replica = replica;
     this.proposals = proposals;
     this.caches = caches;
@@ -63,13 +58,25 @@ final class Evictor implements AutoCloseable {
   }
 
   /**
-   * Returns the files that have lost names.
+   * Yields the files that have lost names.
    *
-   * @param awaited the host whose memory is free when this method returns; 0: none
+   * @param awaited the host whose memory is free by then; 0: none
    */
-  List<Long> evict(EvictReason reason, List<Victim> victims, int awaited)
-      throws InterruptedException {
+  CompletableFuture<List<Long>> evict(EvictReason reason, List<Victim> victims, int awaited) {
     List<Long> evicted = new ArrayList<>();
+    return term.forEach(
+            batches(victims),
+            some -> {
+              Map<Integer, List<Long>> byHost = replica.read(names -> byHost(names, some));
+              return commit(reason, some)
+                  .thenAccept(reply -> evicted.addAll(reply.getEvicted().getInodesList()))
+                  .thenCompose(committed -> drop(byHost, awaited));
+            })
+        .thenApply(done -> evicted);
+  }
+
+  private static List<List<Victim>> batches(List<Victim> victims) {
+    List<List<Victim>> batches = new ArrayList<>();
     for (int from = 0; from < victims.size(); ) {
       int to = from;
       for (int bytes = 0;
@@ -77,13 +84,10 @@ final class Evictor implements AutoCloseable {
           to++) {
         bytes += victims.get(to).getSerializedSize();
       }
-      List<Victim> some = victims.subList(from, to);
-      Map<Integer, List<Long>> byHost = replica.read(names -> byHost(names, some));
-      evicted.addAll(await(commit(reason, some)).getEvicted().getInodesList());
-      drop(byHost, awaited);
+      batches.add(victims.subList(from, to));
       from = to;
     }
-    return evicted;
+    return batches;
   }
 
   /** The answers to the recalls tell of the latest opens. Such a file is no longer the oldest. */
@@ -124,42 +128,30 @@ final class Evictor implements AutoCloseable {
     return byHost;
   }
 
-  private void drop(Map<Integer, List<Long>> byHost, int awaited) throws InterruptedException {
+  private CompletableFuture<Void> drop(Map<Integer, List<Long>> byHost, int awaited) {
     byHost.forEach(
         (host, files) -> {
           if (host != awaited) {
-            var unused = drops.submit(() -> drop(host, files));
+            var unused = drop(host, files);
           }
         });
-    boolean unused = drop(awaited, byHost.getOrDefault(awaited, List.of()));
+    return drop(awaited, byHost.getOrDefault(awaited, List.of()));
   }
 
-  /** Returns false if the host is silent. It then hears of the files with its next renewal. */
-  private boolean drop(int host, List<Long> files) throws InterruptedException {
-    for (long file :
-        replica.<List<Long>>read(names -> files.stream().filter(names::isGone).toList())) {
-      HomeCall.Builder call =
-          HomeCall.newBuilder().setInode(file).setDrop(Ping.getDefaultInstance());
-      if (nodes == null
-          || nodes.call(host, Request.newBuilder().setHome(call), DROP_ATTEMPT) == null) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  private static <T> T await(CompletableFuture<T> result) throws InterruptedException {
-    try {
-      return result.get(COMMIT_SECONDS, TimeUnit.SECONDS);
-    } catch (ExecutionException e) {
-      throw new CompletionException(e.getCause());
-    } catch (TimeoutException e) {
-      throw new LogFailureException(e);
-    }
-  }
-
-  @Override
-  public void close() {
-    drops.shutdownNow();
+  /** Ends if the host is silent. It then hears of the files with its next renewal. */
+  private CompletableFuture<Void> drop(int host, List<Long> files) {
+    Iterator<Long> gone =
+        replica.<List<Long>>read(names -> files.stream().filter(names::isGone).toList()).iterator();
+    return term.repeat(
+        () -> {
+          if (nodes == null || !gone.hasNext()) {
+            return CompletableFuture.completedFuture(false);
+          }
+          HomeCall.Builder call =
+              HomeCall.newBuilder().setInode(gone.next()).setDrop(Ping.getDefaultInstance());
+          return nodes
+              .call(host, Request.newBuilder().setHome(call), DROP_ATTEMPT)
+              .thenApply(Optional::isPresent);
+        });
   }
 }

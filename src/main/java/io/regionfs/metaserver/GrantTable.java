@@ -1,17 +1,15 @@
 package io.regionfs.metaserver;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntPredicate;
 import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 
 /**
  * The table of leases: pairs of an inode and a holder's number. It takes about 24 bytes a pair and
- * no objects. The table is split by inode into parts, each with its own lock. A part uses open
- * addressing with linear probing.
+ * no objects. The table is split by inode into parts, so that none takes long to grow. A part uses
+ * open addressing with linear probing.
  */
 final class GrantTable {
   private static final int PARTS = 64;
@@ -19,7 +17,7 @@ final class GrantTable {
   private static final int[] NONE = {};
 
   private final Part[] parts = new Part[PARTS];
-  private final AtomicInteger size = new AtomicInteger();
+  private int size;
   private final int most;
 
   /**
@@ -33,7 +31,11 @@ final class GrantTable {
   }
 
   int size() {
-    return size.get();
+    return size;
+  }
+
+  boolean isNearlyFull() {
+    return size >= most / 16 * 15;
   }
 
   int most() {
@@ -43,44 +45,33 @@ final class GrantTable {
   /** Adds the pair. False if the table is full. */
   boolean add(long inode, int holder) {
     Part part = part(inode);
-    synchronized (part) {
-      int slot = part.find(inode, holder);
-      if (slot >= 0) {
-        return true;
-      }
-      if (size.get() >= most) {
-        return false;
-      }
-      part.put(~slot, inode, holder);
+    int slot = part.find(inode, holder);
+    if (slot >= 0) {
+      return true;
     }
-    size.incrementAndGet();
+    if (size >= most) {
+      return false;
+    }
+    part.put(~slot, inode, holder);
+    size++;
     return true;
   }
 
   /** Whether anybody but this holder has a lease on the inode. */
   boolean hasOther(long inode, int holder) {
-    Part part = part(inode);
-    synchronized (part) {
-      return part.hasOther(inode, holder);
-    }
+    return part(inode).hasOther(inode, holder);
   }
 
   /** The holders of the inode. */
   int[] holders(long inode) {
-    Part part = part(inode);
-    synchronized (part) {
-      return part.holders(inode);
-    }
+    return part(inode).holders(inode);
   }
 
   /** Removes all holders of the inode and returns them. */
   int[] take(long inode) {
-    Part part = part(inode);
-    synchronized (part) {
-      int[] taken = part.take(inode);
-      size.addAndGet(-taken.length);
-      return taken;
-    }
+    int[] taken = part(inode).take(inode);
+    size -= taken.length;
+    return taken;
   }
 
   /**
@@ -88,19 +79,14 @@ final class GrantTable {
    * if there is no inode near it.
    */
   long some(int number) {
-    Part part = parts[Math.floorMod(number, PARTS)];
-    synchronized (part) {
-      return part.some(number / PARTS);
-    }
+    return parts[Math.floorMod(number, PARTS)].some(number / PARTS);
   }
 
   /** The leased inodes that match, each once. */
   List<Long> inodes(LongPredicate wanted) {
     LongStream.Builder found = LongStream.builder();
     for (Part part : parts) {
-      synchronized (part) {
-        Arrays.stream(part.inodes).filter(inode -> inode != 0 && wanted.test(inode)).forEach(found);
-      }
+      Arrays.stream(part.inodes).filter(inode -> inode != 0 && wanted.test(inode)).forEach(found);
     }
     return found.build().distinct().boxed().toList();
   }
@@ -108,9 +94,7 @@ final class GrantTable {
   /** Removes all pairs of the holders that match. */
   void purge(IntPredicate gone) {
     for (Part part : parts) {
-      synchronized (part) {
-        size.addAndGet(-part.purge(gone));
-      }
+      size -= part.purge(gone);
     }
   }
 
@@ -128,13 +112,10 @@ final class GrantTable {
      * The inodes of the pairs; 0 marks a free slot. The length is a power of two, and at least half
      * of the slots are free.
      */
-    @GuardedBy("this")
     private long[] inodes = new long[FIRST_SLOTS];
 
-    @GuardedBy("this")
     private int[] holders = new int[FIRST_SLOTS];
 
-    @GuardedBy("this")
     private int used;
 
     private static int home(long inode, int slots) {
@@ -145,7 +126,6 @@ final class GrantTable {
      * Returns the slot of the pair. If the pair is absent, returns the complement of the slot where
      * it can be put.
      */
-    @GuardedBy("this")
     int find(long inode, int holder) {
       int slot = home(inode, inodes.length);
       while (inodes[slot] != 0) {
@@ -157,7 +137,6 @@ final class GrantTable {
       return ~slot;
     }
 
-    @GuardedBy("this")
     void put(int slot, long inode, int holder) {
       inodes[slot] = inode;
       holders[slot] = holder;
@@ -167,7 +146,6 @@ final class GrantTable {
       }
     }
 
-    @GuardedBy("this")
     boolean hasOther(long inode, int holder) {
       int slot = home(inode, inodes.length);
       while (inodes[slot] != 0 && (inodes[slot] != inode || holders[slot] == holder)) {
@@ -176,7 +154,6 @@ final class GrantTable {
       return inodes[slot] != 0;
     }
 
-    @GuardedBy("this")
     int[] holders(long inode) {
       int[] found = NONE;
       int slot = home(inode, inodes.length);
@@ -190,7 +167,6 @@ final class GrantTable {
       return found;
     }
 
-    @GuardedBy("this")
     int[] take(long inode) {
       int[] taken = NONE;
       int slot = home(inode, inodes.length);
@@ -211,7 +187,6 @@ final class GrantTable {
      * Frees a slot. Pairs that linear probing had put behind it move back, so that no later search
      * ends too early.
      */
-    @GuardedBy("this")
     private void free(int freed) {
       int mask = inodes.length - 1;
       int hole = freed;
@@ -228,7 +203,6 @@ final class GrantTable {
       inodes[hole] = 0;
     }
 
-    @GuardedBy("this")
     long some(int from) {
       for (int i = 0; i < FIRST_SLOTS; i++) {
         long inode = inodes[(from + i) & (inodes.length - 1)];
@@ -239,14 +213,12 @@ final class GrantTable {
       return 0;
     }
 
-    @GuardedBy("this")
     int purge(IntPredicate gone) {
       int before = used;
       rebuild(inodes.length, gone);
       return before - used;
     }
 
-    @GuardedBy("this")
     private void rebuild(int slots, IntPredicate gone) {
       long[] oldInodes = inodes;
       int[] oldHolders = holders;

@@ -12,7 +12,6 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -38,20 +37,22 @@ final class HostRoom {
   /** Each costs a walk through the files. */
   private static final int MOST_TRIED_HOSTS = 4;
 
+  private final Term term;
   private final Leases leases;
 
-  /** When a host was last known to be full, by System.nanoTime. */
-  private final Map<Integer, Long> fullAt = new ConcurrentHashMap<>();
+  /** When a host was last known to be full, by {@link Term#now}. */
+  private final Map<Integer, Long> fullAt = new HashMap<>();
 
   /** As {@link VictimChoice#homesOfOldest}. */
-  private volatile List<Integer> oldest = List.of();
+  private List<Integer> oldest = List.of();
 
   /** The files to evict at a host. */
   record Plan(int host, Chosen chosen) {
     static final Plan NOTHING = new Plan(0, new Chosen(List.of(), 0, false, false));
   }
 
-  HostRoom(Leases leases) {
+  HostRoom(Term term, Leases leases) {
+    this.term = term;
     this.leases = leases;
   }
 
@@ -69,7 +70,7 @@ final class HostRoom {
     for (Renew load : leases.loads()) {
       Long full = fullAt.get(load.getNode());
       boolean unknown = load.getNode() == 0; // it has not renewed its lease in this term
-      boolean outdated = full != null && System.nanoTime() - full < FULL_NANOS;
+      boolean outdated = full != null && term.now() - full < FULL_NANOS;
       if (unknown || (free(load) > load.getCapacityBytes() * MUCH_ROOM_SHARE && !outdated)) {
         return false;
       }
@@ -86,11 +87,11 @@ final class HostRoom {
   /** Notes a request, before it is planned. */
   void asked(MakeRoom ask) {
     if (leases.load(ask.getHost()) != null && isForNamedHost(ask)) {
-      fullAt.put(ask.getHost(), System.nanoTime());
+      fullAt.put(ask.getHost(), term.now());
     }
   }
 
-  /** The hosts as they are now. To be called without the replica's lock. */
+  /** The hosts as they are now. */
   Pool pool() {
     Map<Integer, Renew> loads = new HashMap<>();
     leases.loads().forEach(load -> loads.put(load.getNode(), load));

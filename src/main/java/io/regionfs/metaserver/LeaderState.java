@@ -10,23 +10,28 @@ import io.regionfs.model.HeapLimit;
 import io.regionfs.proto.Acquire;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
+import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.RecentOpen;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.RequestAllowance;
-import java.time.Instant;
-import java.time.InstantSource;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The state that a replica keeps only while it leads, for one term. It is built from the replicated
- * state, with a fresh lease for every node and client. The next term starts with a new object.
+ * state, with a fresh lease for every node and client. The next term starts with a new object. Only
+ * events of its {@link Term} touch it.
  */
-final class LeaderState implements AutoCloseable {
-  private final long term;
+final class LeaderState {
+  /** How often expired leases are looked for, per duration of a lease. */
+  private static final int SWEEPS_PER_LEASE = 10;
+
+  private final Term term;
+  private final Duration sweepPause;
   private final Admission admission;
   private final Proposals proposals;
   private final NodeMembership members;
@@ -39,54 +44,43 @@ final class LeaderState implements AutoCloseable {
   private final Evictions evictions;
   private final AcquisitionPolicy acquisitions;
   private final Replica replica;
-  private final InstantSource wall;
   private final @Nullable OrphanReconciler reconciler;
-  private final @Nullable LockGrantNotifier lockNotices;
 
   /**
-   * @param nodes for calls to nodes, the caller closes it; null: nodes cannot be called
+   * @param connections null: nodes cannot be called
    */
   LeaderState(
       MetadataOptions options,
-      long term,
+      Term term,
       Replica replica,
       ReplicatedLog log,
-      @Nullable NodeCalls nodes,
-      Clocks clocks,
+      @Nullable NodeClients connections,
       HeapLimit heap,
       ServiceMetrics metrics) {
-    this.admission = new Admission(log, heap, replica);
+    NodeCalls nodes = connections == null ? null : new NodeCalls(term, replica, connections);
     this.term = term;
-    this.proposals = new Proposals(log, term, replica, admission, clocks, metrics);
     this.replica = replica;
-    this.wall = clocks.wall();
-    this.acquisitions =
-        new AcquisitionPolicy(replica, () -> nanos(clocks.lease()), options.sharedPause());
-    this.delegations = new DelegationRecalls(term, replica, nodes, acquisitions::returned);
+    this.sweepPause = options.lease().dividedBy(SWEEPS_PER_LEASE);
+    this.admission = new Admission(log, heap, replica);
+    this.proposals = new Proposals(log, term, replica, admission, metrics);
+    this.acquisitions = new AcquisitionPolicy(replica, term::now, options.sharedPause());
+    this.delegations =
+        new DelegationRecalls(term, replica, this::recallDirectories, acquisitions::returned);
     this.allowances = new AllowanceRecalls(term, replica, nodes);
-    this.absent = new AbsentHolders(replica, proposals, clocks.lease(), options.releaseAfter());
-    this.opens = new ProxyOpens(replica, proposals);
+    this.absent = new AbsentHolders(replica, proposals, term, options.releaseAfter());
+    this.opens = new ProxyOpens(term, replica, proposals);
     this.caches =
         new CacheLeases(
-            term,
-            options.cacheLease(),
-            replica,
-            nodes,
-            delegations,
-            opens,
-            clocks.lease(),
-            CacheLeases.MOST_GRANTS,
-            metrics);
+            term, options.cacheLease(), replica, nodes, delegations, opens, this::opened, metrics);
     this.reconciler =
         nodes == null
             ? null
-            : new OrphanReconciler(replica, proposals, nodes, caches::isBeingOpened);
-    this.lockNotices = nodes == null ? null : new LockGrantNotifier(term, nodes);
-    Leases leases = new Leases(options.lease(), clocks.lease());
+            : new OrphanReconciler(term, replica, proposals, nodes, caches::isBeingOpened);
+    Leases leases = new Leases(options.lease(), term);
     this.members =
         new NodeMembership(
             options,
-            term,
+            term.number(),
             replica,
             proposals,
             leases,
@@ -96,23 +90,28 @@ final class LeaderState implements AutoCloseable {
             this::lookForUnsettled);
     this.evictions =
         new Evictions(
-            replica, new Evictions.Parts(proposals, caches, delegations, leases), nodes, wall);
-    this.clients = new ClientLeases(options.sessionLease(), replica, proposals, clocks.lease());
+            term, replica, new Evictions.Parts(proposals, caches, delegations, leases), nodes);
+    this.clients = new ClientLeases(options.sessionLease(), replica, proposals, term);
+    lookForUnsettled();
+    evictions.start();
+    term.schedule(sweepPause, this::sweep);
   }
 
-  /**
-   * @param wall the time of day, for stamps
-   * @param lease measures leases; must not jump, because a step forward would end every lease
-   */
-  record Clocks(InstantSource wall, InstantSource lease) {}
-
-  private static long nanos(InstantSource clock) {
-    Instant now = clock.instant();
-    return TimeUnit.SECONDS.toNanos(now.getEpochSecond()) + now.getNano();
+  private void recallDirectories(int holder, List<Long> directories, boolean forOthers) {
+    caches.tell(holder, outbox -> outbox.recallDirectories(directories, forOthers));
   }
 
-  long term() {
+  private void opened(List<RecentOpen> recent) {
+    evictions.opened(recent);
+  }
+
+  Term term() {
     return term;
+  }
+
+  /** See {@link Proposals#barrier}. */
+  CompletableFuture<Void> barrier() {
+    return proposals.barrier();
   }
 
   NodeMembership members() {
@@ -278,7 +277,7 @@ final class LeaderState implements AutoCloseable {
               }
               if (operation.hasDelegated()) {
                 return CompletableFuture.completedFuture(
-                    reply.toBuilder().setClock(Messages.time(wall.instant())).build());
+                    reply.toBuilder().setClock(Messages.time(term.timeOfDay())).build());
               }
               return afterQuotaRecalls(request.getNode(), operation, reply);
             });
@@ -334,7 +333,7 @@ final class LeaderState implements AutoCloseable {
     return reply.getErrno() != 0 && reply.getDelegatedCount() > 0;
   }
 
-  /** Called after a command was applied, with the replica's write lock held. */
+  /** Called when a command was applied, in the same event. Nothing may be proposed here. */
   void applied(Command command, Reply reply, Changes changes) {
     if (waitsForReturn(reply)) {
       return; // nothing was applied
@@ -348,8 +347,11 @@ final class LeaderState implements AutoCloseable {
     caches.changed(command, reply, changes);
     opens.applied(command, reply);
     evictions.applied(command, reply, changes);
-    if (lockNotices != null) {
-      lockNotices.applied(changes);
+    for (FileLock granted : changes.granted()) {
+      caches.tell(granted.getNode(), outbox -> outbox.tellOfLock(granted));
+    }
+    if (command.getOperation().hasDelegated()) {
+      recallDirectoriesIfShort();
     }
     if (reconciler != null) {
       reconciler.applied(command.getOperation());
@@ -357,40 +359,26 @@ final class LeaderState implements AutoCloseable {
   }
 
   /** Looks for files whose writer is gone and whose size and times only the home knows. */
-  void lookForUnsettled() {
+  private void lookForUnsettled() {
     if (reconciler != null) {
       reconciler.look();
     }
   }
 
-  /** Does what depends on time alone. To be called many times a second. */
-  void tick() {
-    caches.tick();
+  /** Holders would go on acknowledging changes for which there is no room. */
+  private void recallDirectoriesIfShort() {
     if (admission.isShort()) {
-      delegations
-          .recallAll(); // holders would go on acknowledging changes for which there is no room
+      delegations.recallAll();
     }
   }
 
   /** Ends memberships and sessions whose lease has expired, and delegations of lost nodes. */
-  void sweep() {
+  private void sweep() {
+    term.schedule(sweepPause, this::sweep);
     members.expireSilent();
     clients.sweep();
     absent.sweep();
-  }
-
-  /** Ends the term: pending replies fail with {@link ReplicatedLog.NotLeading}. Does not wait. */
-  @Override
-  public void close() {
-    evictions.close();
-    delegations.close();
-    allowances.close();
-    caches.close();
-    if (lockNotices != null) {
-      lockNotices.close();
-    }
-    if (reconciler != null) {
-      reconciler.close();
-    }
+    caches.tick();
+    recallDirectoriesIfShort();
   }
 }

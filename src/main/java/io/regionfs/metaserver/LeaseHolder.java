@@ -11,8 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What the leader knows about a node's cache: how long the node may answer from it, and which
- * recalls the node has not answered yet. Times are nanoseconds of the clock of leases. Guarded by
- * the monitor of {@link RecallTracker}.
+ * recalls the node has not answered yet. Times are nanoseconds of the clock of leases.
  */
 final class LeaseHolder {
   /** The largest number of inodes in one recall. It fits into a message. */
@@ -43,9 +42,8 @@ final class LeaseHolder {
 
   private long earlierTermsEnd;
   private boolean sendingAll;
-  private volatile long cacheEnd;
+  private long cacheEnd;
   private long owesSince;
-  private boolean beingCalled;
   private boolean ended;
 
   /**
@@ -136,19 +134,6 @@ final class LeaseHolder {
     owesAll = true;
     earlierTerms = hold;
     earlierTermsEnd = end;
-  }
-
-  /** Marks the node as being called. False if it is being called already or owes no answers. */
-  boolean startCalling() {
-    if (beingCalled || !owes()) {
-      return false;
-    }
-    beingCalled = true;
-    return true;
-  }
-
-  void stopCalling() {
-    beingCalled = false;
   }
 
   boolean owes() {

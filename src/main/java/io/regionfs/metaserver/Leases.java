@@ -1,11 +1,7 @@
 package io.regionfs.metaserver;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.proto.Renew;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -17,74 +13,66 @@ import org.jspecify.annotations.Nullable;
  * them: a new leader gives every member a fresh lease.
  */
 final class Leases {
-  private final Duration term;
-  private final InstantSource clock;
-
-  @GuardedBy("this")
+  private final Duration length;
+  private final Term term;
   private final Map<Integer, Lease> byNode = new HashMap<>();
-
-  @GuardedBy("this")
-  private Instant lastSweep;
+  private long lastSweep;
 
   /**
+   * Times are those of {@link Term#now}.
+   *
    * @param renewed when the node itself asked for it last; null: not since this replica leads
    */
-  private record Lease(Instant end, Renew load, @Nullable Instant renewed) {}
+  private record Lease(long start, Renew load, @Nullable Long renewed) {}
 
-  /**
-   * @param clock must not jump: a step forward would end every lease
-   */
-  Leases(Duration term, InstantSource clock) {
+  Leases(Duration length, Term term) {
+    this.length = length;
     this.term = term;
-    this.clock = clock;
-    this.lastSweep = clock.instant();
+    this.lastSweep = term.now();
   }
 
-  Duration term() {
-    return term;
+  Duration length() {
+    return length;
   }
 
-  synchronized void grant(int node) {
+  void grant(int node) {
     Lease known = byNode.get(node);
     Renew load = known == null ? Renew.getDefaultInstance() : known.load;
-    byNode.put(node, new Lease(end(), load, null));
-  }
-
-  private Instant end() {
-    return clock.instant().plus(term);
+    byNode.put(node, new Lease(term.now(), load, null));
   }
 
   /** False if the node has no lease. */
-  synchronized boolean renew(Renew renew) {
-    return byNode.replace(renew.getNode(), new Lease(end(), renew, clock.instant())) != null;
+  boolean renew(Renew renew) {
+    long now = term.now();
+    return byNode.replace(renew.getNode(), new Lease(now, renew, now)) != null;
   }
 
   /** The time since the node's lease was granted or renewed; null if it has none. */
-  synchronized @Nullable Duration age(int node) {
+  @Nullable Duration age(int node) {
     Lease lease = byNode.get(node);
-    return lease == null ? null : Duration.between(lease.end.minus(term), clock.instant());
+    return lease == null ? null : Duration.ofNanos(term.now() - lease.start);
   }
 
   /** The time since the node itself renewed its lease; null if it has none, or has not yet. */
-  synchronized @Nullable Duration sinceRenewal(int node) {
+  @Nullable Duration sinceRenewal(int node) {
     Lease lease = byNode.get(node);
     return lease == null || lease.renewed == null
         ? null
-        : Duration.between(lease.renewed, clock.instant());
+        : Duration.ofNanos(term.now() - lease.renewed);
   }
 
-  synchronized void end(int node) {
+  void end(int node) {
     byNode.remove(node);
   }
 
   /** The load that the node reported last; null if it has no lease. */
-  synchronized @Nullable Renew load(int node) {
+  @Nullable Renew load(int node) {
     Lease lease = byNode.get(node);
     return lease == null ? null : lease.load;
   }
 
   /** The loads of all nodes with a lease. */
-  synchronized Collection<Renew> loads() {
+  Collection<Renew> loads() {
     return byNode.values().stream().map(Lease::load).toList();
   }
 
@@ -92,23 +80,21 @@ final class Leases {
    * Removes the expired leases and returns their nodes. If this process was stopped for a while,
    * renewals may have arrived that it has not read yet, so every lease starts again.
    */
-  synchronized List<Integer> sweep() {
-    Instant now = clock.instant();
-    boolean slept = Duration.between(lastSweep, now).compareTo(term.dividedBy(2)) > 0;
+  List<Integer> sweep() {
+    long now = term.now();
+    boolean slept = now - lastSweep > length.toNanos() / 2;
     lastSweep = now;
     if (slept) {
-      byNode.replaceAll((node, lease) -> new Lease(now.plus(term), lease.load, lease.renewed));
+      byNode.replaceAll((node, lease) -> new Lease(now, lease.load, lease.renewed));
       return List.of();
     }
-    List<Integer> expired = new ArrayList<>();
-    byNode.forEach(
-        (node, lease) -> {
-          if (lease.end.isBefore(now)) {
-            expired.add(node);
-          }
-        });
-    expired.sort(null);
-    byNode.keySet().removeAll(expired);
+    List<Integer> expired =
+        byNode.entrySet().stream()
+            .filter(lease -> now - lease.getValue().start > length.toNanos())
+            .map(Map.Entry::getKey)
+            .sorted()
+            .toList();
+    expired.forEach(byNode::remove);
     return expired;
   }
 }

@@ -31,8 +31,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An address is vacant if nobody listens there, or the new process does. If an admission frees
  * locks before the earlier lease has ended, all hosts first close the earlier process's
- * connections: a write that it has sent must not follow those of the locks' next holders. Safe for
- * use by many threads; never waits.
+ * connections: a write that it has sent must not follow those of the locks' next holders.
  */
 final class NodeAdmission {
   private static final Duration PROBE = Duration.ofSeconds(1);

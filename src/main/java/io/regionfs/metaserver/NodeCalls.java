@@ -1,6 +1,5 @@
 package io.regionfs.metaserver;
 
-import io.regionfs.meta.Messages;
 import io.regionfs.meta.MetadataProtocol;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Nodes;
@@ -12,126 +11,88 @@ import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Sender;
-import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
-import io.regionfs.rpc.RpcTransport;
-import io.regionfs.threads.DaemonThreads;
-import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Calls nodes for the leader, at the addresses that they gave when they joined. Safe for use by
- * many threads. The caller closes the transport and the replica.
- */
-final class NodeCalls implements AutoCloseable {
+/** Calls nodes for one term. Each call is tried once, and its outcome is an event. */
+final class NodeCalls {
   private static final Logger LOG = LoggerFactory.getLogger(NodeCalls.class);
 
-  private final RpcTransport transport;
+  private final Term term;
   private final Replica replica;
-  private final Map<InetSocketAddress, RpcClient> clients = new ConcurrentHashMap<>();
-  private final Map<InetSocketAddress, RpcClient> readOnlyHosts = new ConcurrentHashMap<>();
-  private volatile boolean closed;
+  private final NodeClients clients;
 
-  NodeCalls(RpcTransport transport, Replica replica) {
-    this.transport = transport;
+  /**
+   * @param nobodyListens whether the node's host has said that no process serves the port
+   */
+  private record Outcome(Optional<Reply> reply, boolean nobodyListens) {
+    static final Outcome SILENCE = new Outcome(Optional.empty(), false);
+  }
+
+  private interface Call {
+    Reply make() throws RpcException, InterruptedException;
+  }
+
+  NodeCalls(Term term, Replica replica, NodeClients clients) {
+    this.term = term;
     this.replica = replica;
+    this.clients = clients;
   }
 
-  /** Tries once. Null if the node did not answer or is not ready yet. */
-  @Nullable Reply call(int node, Request.Builder request, Duration deadline)
-      throws InterruptedException {
-    try {
-      Reply reply = send(node, request, deadline);
-      return reply == null || reply.getErrno() == Errno.EAGAIN.code() ? null : reply;
-    } catch (RpcException | FsException e) {
-      LOG.debug("Node {} does not answer: {}", node, e.getMessage());
-      return null;
-    }
-  }
-
-  /** Null if there is no such node. Another process at its address answers EAGAIN. */
-  private @Nullable Reply send(int node, Request.Builder request, Duration deadline)
-      throws RpcException, InterruptedException {
-    AddNode identity = identity(node);
-    if (identity == null || closed) {
-      return null;
-    }
-    InetSocketAddress address = Messages.address(identity.getRpcAddress());
-    request.getAddresseeBuilder().setCluster(replica.read(Namespace::clusterId)).setNode(node);
-    Request sent = request.setVersion(MetadataProtocol.VERSION).build();
-    return client(address, identity.getReadOnly()).call(sent, deadline);
+  /** Empty if the node did not answer, or is not ready yet. */
+  CompletableFuture<Optional<Reply>> call(int node, Request.Builder request, Duration deadline) {
+    return send(node, request, deadline)
+        .thenApply(sent -> sent.reply.filter(reply -> reply.getErrno() != Errno.EAGAIN.code()));
   }
 
   /**
-   * Has a host close the connections of a process's predecessors. Does not wait.
+   * Has a host close the connections of a process's predecessors. Any answer will do: an older
+   * release cannot do more, and another process has no old peers.
    *
    * @return false if the host may still have some
    */
   CompletableFuture<Boolean> introduce(Sender process, int host, Duration deadline) {
     Request.Builder request =
         Request.newBuilder().setSender(process).setIntroduction(Ping.getDefaultInstance());
-    return CompletableFuture.supplyAsync(
-        () -> isAnsweredOrGone(host, request, deadline),
-        task -> DaemonThreads.start(task, "metadata-fence"));
+    return send(host, request, deadline)
+        .thenApply(sent -> sent.reply.isPresent() || sent.nobodyListens);
   }
 
-  /** Any answer will do: an older release cannot do more, and another process has no old peers. */
-  private boolean isAnsweredOrGone(int host, Request.Builder request, Duration deadline) {
-    try {
-      return send(host, request, deadline) != null;
-    } catch (RpcException e) {
-      return e.nobodyListens();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      return false;
-    }
-  }
-
-  /** Whether a node's host says that no process serves the node's port. Does not wait. */
+  /** Whether a node's host says that no process serves the node's port. */
   CompletableFuture<Boolean> nobodyListens(AddNode node, Duration deadline) {
-    return CompletableFuture.supplyAsync(
-        () -> probe(node, deadline), task -> DaemonThreads.start(task, "metadata-probe"));
+    return make(node, () -> clients.ping(node, deadline)).thenApply(Outcome::nobodyListens);
   }
 
-  /** Uses a new connection: an old one to a host that has lost power would only be silent. */
-  private boolean probe(AddNode node, Duration deadline) {
-    try (RpcClient client = transport.client(Messages.address(node.getRpcAddress()))) {
-      client.call(Request.newBuilder().setPing(Ping.getDefaultInstance()).build(), deadline);
-      return false;
-    } catch (RpcException e) {
-      return e.nobodyListens();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      return false;
+  /** Another process at the node's address answers EAGAIN. */
+  private CompletableFuture<Outcome> send(int node, Request.Builder request, Duration deadline) {
+    Nodes.Member member = replica.<Nodes.@Nullable Member>read(names -> names.nodes().find(node));
+    if (member == null) {
+      return CompletableFuture.supplyAsync(() -> Outcome.SILENCE, term);
     }
+    AddNode identity = member.identity();
+    request.getAddresseeBuilder().setCluster(replica.read(Namespace::clusterId)).setNode(node);
+    Request sent = request.setVersion(MetadataProtocol.VERSION).build();
+    return make(identity, () -> clients.call(identity, sent, deadline));
   }
 
-  @SuppressWarnings("MustBeClosedChecker") // closed with this object
-  private RpcClient client(InetSocketAddress address, boolean readOnlyHost) {
-    return readOnlyHost
-        ? readOnlyHosts.computeIfAbsent(address, transport::clientOfReadOnlyHost)
-        : clients.computeIfAbsent(address, transport::client);
-  }
-
-  private @Nullable AddNode identity(int node) {
-    return replica.<@Nullable AddNode>read(
-        namespace -> {
-          Nodes.@Nullable Member member = namespace.nodes().find(node);
-          return member == null ? null : member.identity();
+  private CompletableFuture<Outcome> make(AddNode node, Call call) {
+    return term.offLoop(
+        () -> {
+          try {
+            return new Outcome(Optional.of(call.make()), false);
+          } catch (RpcException | FsException e) {
+            LOG.debug("Host {} does not answer: {}", node.getName(), e.getMessage());
+            return new Outcome(
+                Optional.empty(), e instanceof RpcException failed && failed.nobodyListens());
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return Outcome.SILENCE;
+          }
         });
-  }
-
-  /** Closes the connections. Calls in progress fail. */
-  @Override
-  public void close() {
-    closed = true;
-    clients.values().forEach(RpcClient::close);
-    readOnlyHosts.values().forEach(RpcClient::close);
   }
 }

@@ -126,7 +126,7 @@ final class NodeMembership {
     answer
         .getJoinedBuilder()
         .setClusterId(clusterId(options, replica))
-        .setLeaseMillis((int) leases.term().toMillis())
+        .setLeaseMillis((int) leases.length().toMillis())
         .setCacheLeaseMillis((int) options.cacheLease().toMillis())
         .setTerm(term);
     return answer.build();
@@ -221,13 +221,9 @@ final class NodeMembership {
   /** Ends the memberships of nodes whose lease has expired. */
   @SuppressWarnings("FutureReturnValueIgnored") // reportFailure handles the result
   void expireSilent() {
-    // The lock is held until the commands are proposed. A node that hears that its membership has
-    // ended joins again, and that command must come later.
-    synchronized (leases) {
-      for (int node : leases.sweep()) {
-        LOG.warn("Node {} was silent for {}: its opens end", node, leases.term());
-        expire(node).whenComplete((reply, failure) -> reportFailure(node, failure));
-      }
+    for (int node : leases.sweep()) {
+      LOG.warn("Node {} was silent for {}: its opens end", node, leases.length());
+      expire(node).whenComplete((reply, failure) -> reportFailure(node, failure));
     }
   }
 

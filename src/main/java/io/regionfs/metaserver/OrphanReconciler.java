@@ -4,7 +4,6 @@ import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Namespace.Unsettled;
 import io.regionfs.metaserver.state.Replica;
-import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
@@ -16,18 +15,13 @@ import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Settle;
-import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,7 +29,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Settles files whose writer disappeared without reporting their size, times and memory, which only
- * the home knows. A thread looks for such files when a term begins and when a node joins or leaves.
+ * the home knows. A pass looks for such files when a term begins and when a node joins or leaves.
  * It asks each file's home and proposes the answer as a command. If a home does not answer, its
  * files are tried again while it is a member, and when it joins. A file whose writer ended before
  * the home had made the region is settled as empty. A file that programs at its home use by
@@ -43,10 +37,14 @@ import org.slf4j.LoggerFactory;
  * leased.
  *
  * <p>The answer is proposed only if nobody has opened the file since before the home was asked.
- * This is checked within the monitor of {@link Proposals}, so the command comes before any later
- * open.
+ *
+ * <pre>
+ * resting → passing   it is asked to look, or a pause is over
+ * passing → passing   the pass has ended, and it was asked to look meanwhile
+ * passing → resting   otherwise; for a pause that grows, if a member could not tell
+ * </pre>
  */
-final class OrphanReconciler implements AutoCloseable {
+final class OrphanReconciler {
   private static final Logger LOG = LoggerFactory.getLogger(OrphanReconciler.class);
   private static final Duration ATTEMPT = Duration.ofSeconds(1);
 
@@ -55,57 +53,54 @@ final class OrphanReconciler implements AutoCloseable {
 
   private static final long LONGEST_PAUSE_MILLIS = 30_000;
 
-  /**
-   * The number of inodes that are examined at once under the replica's lock. Commands can run in
-   * between.
-   */
+  /** The number of inodes that one event examines. */
   private static final int SLICE = 10_000;
 
+  private final Term term;
   private final Replica replica;
   private final Proposals proposals;
   private final NodeCalls nodes;
   private final LongPredicate opening;
-  private final AtomicBoolean asked = new AtomicBoolean();
-  private final ScheduledExecutorService executor =
-      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("orphan-reconciler"));
-
-  /** The inode that is being settled; 0 if a node has opened it since. */
-  private volatile long watched;
+  private final Alarm nextPass;
 
   /** Files that are to be settled when their holder has returned them. */
-  private final Set<Long> delegated = ConcurrentHashMap.newKeySet();
+  private final Set<Long> delegated = new HashSet<>();
 
-  private volatile boolean closed;
+  /** Hosts that have not answered in this pass. */
+  private final Set<Integer> silent = new HashSet<>();
 
-  /** The next attempt for members that were silent. Only the thread uses it. */
-  private @Nullable Future<?> retry;
+  /** Whether this pass has met a file in passthrough. */
+  private boolean metPassthrough;
+
+  private int settled;
+  private long nextInode;
+  private boolean passing;
+  private boolean asked;
+  private long pauseMillis = FIRST_PAUSE_MILLIS;
+
+  /** The inode that is being settled; 0 if a node has opened it since. */
+  private long watched;
 
   /**
    * @param opening whether a command that opens this inode is in progress
    */
-  OrphanReconciler(Replica replica, Proposals proposals, NodeCalls nodes, LongPredicate opening) {
+  OrphanReconciler(
+      Term term, Replica replica, Proposals proposals, NodeCalls nodes, LongPredicate opening) {
+    this.term = term;
     this.replica = replica;
     this.proposals = proposals;
     this.nodes = nodes;
     this.opening = opening;
+    this.nextPass = new Alarm(term, this::beginPass);
   }
 
-  /** Lets the thread look for files to settle. Does not wait. */
+  /** Has a pass begin soon. */
   void look() {
-    if (asked.compareAndSet(false, true)) {
-      try {
-        executor.execute(
-            () -> {
-              asked.set(false);
-              settleAll(FIRST_PAUSE_MILLIS);
-            });
-      } catch (RejectedExecutionException e) {
-        LOG.debug("The term is over", e);
-      }
-    }
+    asked = true;
+    nextPass.setWithin(Duration.ZERO);
   }
 
-  /** Called after a command was applied. */
+  /** Called when a command was applied. */
   void applied(Operation operation) {
     boolean opened = operation.hasOpen() && operation.getOpen().getInode() == watched;
     if (opened || operation.hasDelegated() || operation.hasMoveFile()) {
@@ -121,136 +116,140 @@ final class OrphanReconciler implements AutoCloseable {
     return replica.read(names -> names.inodes().delegations().isDelegated(file));
   }
 
-  /**
-   * @param pauseMillis before the next attempt, if a member does not answer
-   */
-  private void settleAll(long pauseMillis) {
-    if (retry != null) {
-      retry.cancel(false);
+  private void beginPass() {
+    if (passing) {
+      return;
     }
-    Set<Integer> silent = new HashSet<>();
-    Set<Integer> busy = new HashSet<>();
-    int settled = 0;
-    try {
-      long last = replica.read(Namespace::lastInode);
-      for (long from = 1; from <= last && !closed; from += SLICE) {
-        long first = from;
-        for (Unsettled one : replica.<List<Unsettled>>read(n -> n.unsettled(first, SLICE))) {
-          if (!closed && !silent.contains(one.home())) {
-            settled += settle(one, silent, busy);
-          }
-        }
-      }
-      if (!busy.isEmpty() || replica.read(n -> silent.stream().anyMatch(n.nodes()::isLiving))) {
-        long next = Math.min(pauseMillis * 3 / 2, LONGEST_PAUSE_MILLIS);
-        retry = executor.schedule(() -> settleAll(next), pauseMillis, TimeUnit.MILLISECONDS);
-      }
-    } catch (RejectedExecutionException e) {
-      LOG.debug("The term is over", e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the term is over
-    } catch (RuntimeException e) {
-      LOG.error("Could not settle files whose writers are gone", e);
+    pauseMillis = asked ? FIRST_PAUSE_MILLIS : Math.min(pauseMillis * 3 / 2, LONGEST_PAUSE_MILLIS);
+    passing = true;
+    asked = false;
+    silent.clear();
+    metPassthrough = false;
+    settled = 0;
+    nextInode = 1;
+    long last = replica.read(Namespace::lastInode);
+    var unused =
+        term.repeat(() -> settleSlice(last)).whenComplete((done, failure) -> endPass(failure));
+  }
+
+  /** Yields whether inodes are left. */
+  private CompletableFuture<Boolean> settleSlice(long last) {
+    List<Unsettled> files = replica.read(names -> names.unsettled(nextInode, SLICE));
+    nextInode += SLICE;
+    return term.forEach(files, this::settle)
+        .thenCompose(
+            done ->
+                nextInode > last
+                    ? CompletableFuture.completedFuture(false)
+                    : term.pause(Duration.ZERO).thenApply(over -> true));
+  }
+
+  private void endPass(@Nullable Throwable failure) {
+    passing = false;
+    if (failure != null) {
+      LOG.error("Could not settle files whose writers are gone", failure);
     }
     if (settled > 0) {
       LOG.info("{} files whose writers are gone were settled", settled);
     }
+    if (asked) {
+      nextPass.setWithin(Duration.ZERO);
+    } else if (metPassthrough || replica.read(n -> silent.stream().anyMatch(n.nodes()::isLiving))) {
+      nextPass.setWithin(Duration.ofMillis(pauseMillis));
+    }
   }
 
-  /**
-   * @param silent gets the file's home if it does not answer
-   * @param busy gets it if programs there use the file by passthrough
-   */
-  private int settle(Unsettled file, Set<Integer> silent, Set<Integer> busy)
-      throws InterruptedException {
+  private CompletableFuture<Void> settle(Unsettled file) {
     watched = file.inode();
-    if (!isUnsettled(file)) {
-      return 0;
+    if (silent.contains(file.home()) || !isUnsettled(file)) {
+      return CompletableFuture.completedFuture(null);
     }
-    delegated.add(file.inode()); // before the check, so that no return is missed
     if (isDelegated(file.inode())) {
-      return 0;
+      delegated.add(file.inode());
+      return CompletableFuture.completedFuture(null);
     }
-    delegated.remove(file.inode());
     Query query = Query.newBuilder().setAttributesOf(file.inode()).build();
     Attributes known = replica.read(n -> n.query(query)).getAttributes();
-    HomeCall stat =
+    List<Reply> others = new ArrayList<>();
+    List<Integer> otherHosts =
+        Messages.layout(known).primaries().stream()
+            .map(NodeId::value)
+            .filter(host -> host != known.getHome())
+            .toList();
+    return stat(file.home(), known)
+        .thenApply(reply -> reply.flatMap(one -> firstPart(one, known)))
+        .thenCompose(
+            first ->
+                term.forEach(
+                        first.isPresent() ? otherHosts : List.of(),
+                        host -> stat(host, known).thenAccept(one -> one.ifPresent(others::add)))
+                    .thenRun(
+                        () -> {
+                          if (first.isPresent() && others.size() == otherHosts.size()) {
+                            propose(file, first.get(), others);
+                          }
+                        }));
+  }
+
+  /** Empty if the host cannot tell now. */
+  private CompletableFuture<Optional<Reply>> stat(int host, Attributes file) {
+    if (silent.contains(host)) {
+      return CompletableFuture.completedFuture(Optional.empty());
+    }
+    HomeCall.Builder stat =
         HomeCall.newBuilder()
-            .setInode(file.inode())
+            .setInode(file.getInode())
             .setStat(Ping.getDefaultInstance())
             .setMaybeUnwritten(
-                known.getSize() == 0
-                    && known.getCopiesCount() == 0
-                    && known.getStripeHostsCount() == 0)
-            .build();
-    Reply reply = nodes.call(file.home(), Request.newBuilder().setHome(stat), ATTEMPT);
-    if (reply == null) {
-      silent.add(file.home());
-      return 0;
-    }
+                file.getSize() == 0
+                    && file.getCopiesCount() == 0
+                    && file.getStripeHostsCount() == 0);
+    return nodes
+        .call(host, Request.newBuilder().setHome(stat), ATTEMPT)
+        .thenApply(
+            reply -> {
+              if (reply.isEmpty()) {
+                silent.add(host);
+              }
+              return reply;
+            });
+  }
+
+  /** What the home has said; empty if the file cannot be settled by that. */
+  private Optional<Settle> firstPart(Reply reply, Attributes file) {
     if (reply.getHome().getDirect()) {
-      busy.add(file.home());
-      return 0;
+      metPassthrough = true;
+      return Optional.empty();
     }
     boolean unwritten = reply.getHome().hasUnwritten();
     if (reply.getErrno() != 0 || !(unwritten || reply.getHome().hasStat())) {
-      LOG.debug("Inode {} cannot be settled: {}", file.inode(), reply.getDetail());
-      return 0;
+      LOG.debug("Inode {} cannot be settled: {}", file.getInode(), reply.getDetail());
+      return Optional.empty();
     }
-    Settle first =
+    return Optional.of(
         unwritten
-            ? Settle.newBuilder().setMtime(known.getMtime()).setCtime(known.getCtime()).build()
-            : reply.getHome().getStat();
-    RegionStat all = withOtherParts(Messages.regionStat(first), known, stat, silent);
-    if (all == null) {
-      return 0;
-    }
-    Settle values = Messages.settle(new InodeId(file.inode()), all);
-    Operation settle = Operation.newBuilder().setSettle(values).build();
-    return proposals.proposeIf(settle, () -> isUndisturbed(file)) ? 1 : 0;
+            ? Settle.newBuilder().setMtime(file.getMtime()).setCtime(file.getCtime()).build()
+            : reply.getHome().getStat());
   }
 
-  /**
-   * Adds the memory and the times of the file's other parts, except lost ones.
-   *
-   * @param silent gets the host of a part that cannot tell now; the result is null then
-   */
-  private @Nullable RegionStat withOtherParts(
-      RegionStat first, Attributes file, HomeCall stat, Set<Integer> silent)
-      throws InterruptedException {
-    RegionStat all = first;
-    for (NodeId primary : Messages.layout(file).primaries()) {
-      int host = primary.value();
-      if (host == file.getHome()) {
-        continue;
-      }
-      Reply reply =
-          silent.contains(host)
-              ? null
-              : nodes.call(host, Request.newBuilder().setHome(stat), ATTEMPT);
-      if (reply == null || reply.getErrno() == Errno.EAGAIN.code()) {
-        silent.add(host);
-        return null;
-      }
-      if (reply.getHome().hasStat()) {
-        all = all.withOtherPart(Messages.regionStat(reply.getHome().getStat()));
+  /** Adds the memory and the times of the file's other parts, except lost ones. */
+  private void propose(Unsettled file, Settle first, List<Reply> others) {
+    RegionStat all = Messages.regionStat(first);
+    for (Reply other : others) {
+      if (other.getHome().hasStat()) {
+        all = all.withOtherPart(Messages.regionStat(other.getHome().getStat()));
       }
     }
-    return all;
-  }
-
-  private boolean isUndisturbed(Unsettled file) {
-    return !opening.test(file.inode()) && isUnsettled(file) && watched == file.inode();
+    if (!opening.test(file.inode()) && isUnsettled(file) && watched == file.inode()) {
+      settled++;
+      proposals.proposeUnanswered(
+          Operation.newBuilder()
+              .setSettle(Messages.settle(new InodeId(file.inode()), all))
+              .build());
+    }
   }
 
   private boolean isUnsettled(Unsettled file) {
     return replica.<List<Unsettled>>read(n -> n.unsettled(file.inode(), 1)).contains(file);
-  }
-
-  /** Does not wait. */
-  @Override
-  public void close() {
-    closed = true;
-    executor.shutdownNow();
   }
 }

@@ -7,13 +7,10 @@ import java.util.concurrent.CompletableFuture;
 /**
  * A change that was applied but must not be seen yet, because a node may still read the old state
  * from its cache. Until it ends, the reply to its command is held back, and so are queries about
- * its inodes and the changes that build on it. Guarded by the monitor of {@link RecallTracker},
- * except for the future.
+ * its inodes and the changes that build on it.
  */
 final class PendingChange {
-  /**
-   * Completes when no cache can answer with the old state any more. Fails if the term ends first.
-   */
+  /** Completes when no cache can answer with the old state any more. */
   private final CompletableFuture<Void> done = new CompletableFuture<>();
 
   private final List<Long> inodes;

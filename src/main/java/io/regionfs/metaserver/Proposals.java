@@ -1,9 +1,7 @@
 package io.regionfs.metaserver;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
-import io.regionfs.metaserver.LeaderState.Clocks;
 import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.Namespace;
@@ -21,7 +19,6 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,46 +33,34 @@ final class Proposals {
   private static final Logger LOG = LoggerFactory.getLogger(Proposals.class);
 
   private final ReplicatedLog log;
-  private final long term;
+  private final Term term;
   private final Replica replica;
   private final Admission admission;
-  private final Clocks clocks;
   private final ServiceMetrics metrics;
 
-  @GuardedBy("this")
   private final DeferredOpens deferred = new DeferredOpens();
 
-  @GuardedBy("this")
   private long lastStamp;
 
   /** The outcome of the last command that the log has taken. */
-  @GuardedBy("this")
   private CompletableFuture<Reply> last = CompletableFuture.completedFuture(FixedReplies.DONE);
 
-  @GuardedBy("this")
   private long lastInode;
 
   /** The time of day minus the clock that never jumps, as far as commands have told of steps. */
-  @GuardedBy("this")
   private Duration clockOffset;
 
   /**
    * @param term the term in which this replica leads; it has applied all commands of earlier terms
    */
   Proposals(
-      ReplicatedLog log,
-      long term,
-      Replica replica,
-      Admission admission,
-      Clocks clocks,
-      ServiceMetrics metrics) {
+      ReplicatedLog log, Term term, Replica replica, Admission admission, ServiceMetrics metrics) {
     this.admission = admission;
     this.metrics = metrics;
     this.log = log;
     this.term = term;
     this.replica = replica;
-    this.clocks = clocks;
-    this.clockOffset = clockOffset(clocks.wall().instant());
+    this.clockOffset = clockOffset(term.timeOfDay());
     this.lastInode = replica.read(Namespace::lastInode);
     this.lastStamp = replica.read(Namespace::lastStamp);
   }
@@ -113,52 +98,41 @@ final class Proposals {
         .exceptionallyCompose(failure -> CompletableFuture.failedFuture(logFailure(failure)));
   }
 
-  /**
-   * Proposes a command of the service itself if the condition holds. No other command can be
-   * proposed between the check and the proposal. A failure is only logged.
-   *
-   * @return whether the command was proposed
-   */
+  /** Proposes a command of the service itself. A failure is only logged. */
   @SuppressWarnings("FutureReturnValueIgnored") // logged
-  synchronized boolean proposeIf(Operation operation, BooleanSupplier condition) {
-    if (!condition.getAsBoolean()) {
-      return false;
-    }
+  void proposeUnanswered(Operation operation) {
     propose(operation)
         .exceptionally(
             failure -> {
               LOG.debug("{} was not carried out", operation.getOperationCase(), failure);
               return FixedReplies.DONE;
             });
-    return true;
   }
 
   /**
    * Proposes opens for reading on behalf of nodes. If there is no room for them now, they enter the
    * log before the next command that it takes.
    */
-  synchronized void proposeOpens(List<Operation> opens) {
+  void proposeOpens(List<Operation> opens) {
     opens.forEach(deferred::oweAnyway);
     if (admission.refusal(opens.get(0)).isEmpty()) {
       var unused = sendDeferred();
     }
   }
 
-  private synchronized CompletableFuture<Reply> propose(Command.Builder command) {
+  private CompletableFuture<Reply> propose(Command.Builder command) {
     String refusal = admission.refusal(command.getOperation());
     return refusal.isEmpty()
         ? sendAfterDeferred(command)
         : CompletableFuture.failedFuture(new LogFullException(refusal));
   }
 
-  @GuardedBy("this")
   private CompletableFuture<Reply> sendAfterDeferred(Command.Builder command) {
     CompletableFuture<Reply> refused = sendDeferred();
     return refused == null ? send(command) : refused;
   }
 
   /** Returns the outcome of the first operation that the log refuses; null if it takes all. */
-  @GuardedBy("this")
   private @Nullable CompletableFuture<Reply> sendDeferred() {
     for (Iterator<Operation> due = deferred.all(); due.hasNext(); due.remove()) {
       CompletableFuture<Reply> outcome = send(Command.newBuilder().setOperation(due.next()));
@@ -173,9 +147,8 @@ final class Proposals {
     return !outcome.isCompletedExceptionally();
   }
 
-  @GuardedBy("this")
   private CompletableFuture<Reply> send(Command.Builder command) {
-    Instant now = clocks.wall().instant();
+    Instant now = term.timeOfDay();
     lastStamp = ChangeTimes.after(lastStamp, Messages.nanos(Messages.time(now)));
     command.setStamp(Messages.time(lastStamp));
     if (command.getOperation().hasCreate()) {
@@ -187,8 +160,8 @@ final class Proposals {
         && step.abs().toNanos() > ChangeTimes.MAX_SKEW_NANOS) {
       command.setClockStep(step.toNanos());
     }
-    long start = System.nanoTime();
-    CompletableFuture<Reply> outcome = log.propose(command.build(), term);
+    long start = term.now();
+    CompletableFuture<Reply> outcome = term.onLoop(log.propose(command.build(), term.number()));
     last = isTaken(outcome) ? outcome : last;
     if (command.getClockStep() != 0 && isTaken(outcome)) {
       LOG.warn(
@@ -201,7 +174,7 @@ final class Proposals {
   }
 
   private Duration clockOffset(Instant now) {
-    return Duration.between(clocks.lease().instant(), now);
+    return Duration.between(Instant.EPOCH, now).minusNanos(term.now());
   }
 
   /**
@@ -210,7 +183,7 @@ final class Proposals {
    */
   private CompletableFuture<Reply> answered(Command.Builder command, LogFullException full) {
     Reply refusal = FixedReplies.refusal(Errno.ENOSPC, "no change is taken: " + full.getMessage());
-    return barrier(log)
+    return barrier()
         .thenCompose(
             passed -> {
               Reply answer =
@@ -223,7 +196,7 @@ final class Proposals {
             });
   }
 
-  private synchronized CompletableFuture<Reply> deferOr(Reply refusal, Command.Builder command) {
+  private CompletableFuture<Reply> deferOr(Reply refusal, Command.Builder command) {
     if (command.getOperation().hasOpen()
         && DeferredOpens.covers(command.getOperation())
         && !last.isDone()) {
@@ -238,7 +211,6 @@ final class Proposals {
     return CompletableFuture.completedFuture(reply == null ? refusal : reply);
   }
 
-  @GuardedBy("this")
   private @Nullable Reply deferred(Operation operation) {
     long opened = operation.getOpen().getInode();
     if (!DeferredOpens.covers(operation)
@@ -253,13 +225,9 @@ final class Proposals {
     return reply.getErrno() != 0 || deferred.owe(operation) ? reply : null;
   }
 
-  CompletableFuture<Void> barrier() {
-    return barrier(log);
-  }
-
   /** Waits for the log's barrier. Fails with {@link LogFailureException} or {@link NotLeading}. */
-  static CompletableFuture<Void> barrier(ReplicatedLog log) {
-    return log.barrier()
+  CompletableFuture<Void> barrier() {
+    return term.onLoop(log.barrier())
         .exceptionallyCompose(failure -> CompletableFuture.failedFuture(logFailure(failure)));
   }
 

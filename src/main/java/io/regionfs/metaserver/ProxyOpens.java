@@ -1,6 +1,5 @@
 package io.regionfs.metaserver;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.metaserver.state.EndangeredFiles;
 import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.state.Replica;
@@ -15,7 +14,6 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * Opens files on behalf of nodes, for one term: those that a node has open under a lease that is
@@ -25,21 +23,20 @@ import java.util.concurrent.ThreadLocalRandom;
  * it open. So the reply to a renewal names it, and the node closes what it does not use. That reply
  * can be lost. But a needless open holds memory only if the file has no name, and these files are
  * named in every reply.
- *
- * <p>No other lock is taken under the monitor.
  */
 final class ProxyOpens {
   /** Of each kind, in the reply to one renewal. They fit into a message. */
   private static final int MOST_AT_ONCE = 1000;
 
+  private final Term term;
   private final Replica replica;
   private final Proposals proposals;
 
   /** By node: the opens that were applied and that no reply has named yet. */
-  @GuardedBy("this")
   private final Map<Integer, Deque<Long>> untold = new HashMap<>();
 
-  ProxyOpens(Replica replica, Proposals proposals) {
+  ProxyOpens(Term term, Replica replica, Proposals proposals) {
+    this.term = term;
     this.replica = replica;
     this.proposals = proposals;
   }
@@ -55,7 +52,6 @@ final class ProxyOpens {
 
   /**
    * Opens files for a node. Every command that is proposed later follows these opens in the log.
-   * The caller holds no lock.
    */
   void open(int node, Collection<Long> files) {
     if (!files.isEmpty()) {
@@ -67,36 +63,30 @@ final class ProxyOpens {
     return Operation.newBuilder().setOpen(Open.newBuilder().setNode(node).setInode(file)).build();
   }
 
-  /** Called after a command was applied, with the replica's write lock held. */
+  /** Called when a command was applied. */
   void applied(Command command, Reply reply) {
     Operation operation = command.getOperation();
     if (operation.hasOpen() && command.getClientId() == 0 && reply.getErrno() == 0) {
       Open open = operation.getOpen();
-      synchronized (this) {
-        untold.computeIfAbsent(open.getNode(), node -> new ArrayDeque<>()).add(open.getInode());
-      }
+      untold.computeIfAbsent(open.getNode(), node -> new ArrayDeque<>()).add(open.getInode());
     } else if (operation.hasExpireNode()) {
-      synchronized (this) {
-        untold.remove(operation.getExpireNode().getNode());
-      }
+      untold.remove(operation.getExpireNode().getNode());
     }
   }
 
   /** The opens that the reply to a node's renewal names. */
   List<Long> toConfirm(int node) {
     List<Long> files = new ArrayList<>();
-    synchronized (this) {
-      Deque<Long> waiting = untold.get(node);
-      while (waiting != null && !waiting.isEmpty() && files.size() < MOST_AT_ONCE) {
-        files.add(waiting.remove());
-      }
+    Deque<Long> waiting = untold.get(node);
+    while (waiting != null && !waiting.isEmpty() && files.size() < MOST_AT_ONCE) {
+      files.add(waiting.remove());
     }
     if (!opensUnderLeases(node)) {
       return List.of();
     }
     List<Long> nameless = replica.read(names -> EndangeredFiles.namelessOpenBy(names, node));
     // From a random place, so that files in use cannot hide the others for ever.
-    int first = nameless.isEmpty() ? 0 : ThreadLocalRandom.current().nextInt(nameless.size());
+    int first = nameless.isEmpty() ? 0 : term.random().nextInt(nameless.size());
     for (int i = 0; i < Math.min(nameless.size(), MOST_AT_ONCE); i++) {
       files.add(nameless.get((first + i) % nameless.size()));
     }

@@ -1,7 +1,5 @@
 package io.regionfs.metaserver;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import java.time.Duration;
@@ -10,11 +8,9 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 import java.util.function.LongPredicate;
@@ -24,8 +20,16 @@ import org.jspecify.annotations.Nullable;
  * Tracks, for one term, which node has to drop which inodes, and which changes wait for that.
  * {@link CacheLeases} explains why this is correct. Times are nanoseconds of the clock of leases.
  *
- * <p>Locks: the replica's lock is taken first, then this object's monitor, then those of the {@link
- * GrantTable}. Futures are completed outside of the monitor.
+ * <pre>
+ * A lease on an inode:
+ *   granted → owed      the inode changes, or a command or a full table needs the lease gone
+ *   owed    → (gone)    the node has answered the recall
+ *
+ * A change:
+ *   applied → pending   a node owes one of its inodes, or it builds on a pending change
+ *   pending → (visible) each of these nodes has answered or its cache lease has ended, and each
+ *                       of these changes is visible
+ * </pre>
  */
 final class RecallTracker {
   /**
@@ -41,34 +45,26 @@ final class RecallTracker {
   private final long coolingNanos;
   private final Consumer<LeaseHolder> caller;
 
-  /**
-   * The last pending change of each inode. It ends after the earlier ones. Entries are added under
-   * the replica's lock.
-   */
-  private final Map<Long, PendingChange> latest = new ConcurrentHashMap<>();
+  /** The last pending change of each inode. It ends after the earlier ones. */
+  private final Map<Long, PendingChange> latest = new HashMap<>();
 
   /** Inodes that were recalled recently, with the time until which they get no new leases. */
-  private final Map<Long, Long> cooling = new ConcurrentHashMap<>();
+  private final Map<Long, Long> cooling = new HashMap<>();
 
-  private final Map<Integer, LeaseHolder> byNode = new ConcurrentHashMap<>();
+  private final Map<Integer, LeaseHolder> byNode = new HashMap<>();
 
-  @GuardedBy("this")
   private final Map<Integer, LeaseHolder> byNumber = new HashMap<>();
 
-  @GuardedBy("this")
-  private final Set<PendingChange> active = new HashSet<>();
+  private int pendingChanges;
 
-  @GuardedBy("this")
   private int lastNumber;
 
-  @GuardedBy("this")
   private int evicted;
 
-  private volatile @Nullable PendingChange earlierTerms;
-  private volatile boolean closed;
+  private @Nullable PendingChange earlierTerms;
 
   /**
-   * @param caller starts to send recalls to a holder that owes answers; must not wait
+   * @param caller is told whenever a holder gets a further debt
    */
   RecallTracker(
       GrantTable grants, Duration cacheLease, Duration cooling, Consumer<LeaseHolder> caller) {
@@ -82,32 +78,24 @@ final class RecallTracker {
    * Begins the term. Each of these nodes may have leases of earlier terms on any inode. Called
    * once, before all other methods.
    */
-  synchronized void start(Collection<Integer> living, long now) {
+  void start(Collection<Integer> living, long now) {
     PendingChange all = new PendingChange(List.of());
     for (int node : living) {
       LeaseHolder holder = newHolder(node, now);
       holder.oweEarlierTerms(all, now + cacheLeaseNanos);
     }
     if (all.isWaiting()) {
-      active.add(all);
+      pendingChanges++;
       earlierTerms = all;
-      byNumber.values().forEach(this::call);
+      byNumber.values().forEach(caller);
     }
   }
 
-  @GuardedBy("this")
   private LeaseHolder newHolder(int node, long now) {
     LeaseHolder holder = new LeaseHolder(++lastNumber, node, now + cacheLeaseNanos);
     byNumber.put(holder.number(), holder);
     byNode.put(node, holder);
     return holder;
-  }
-
-  @GuardedBy("this")
-  private void call(LeaseHolder holder) {
-    if (holder.startCalling()) {
-      caller.accept(holder);
-    }
   }
 
   /**
@@ -140,7 +128,7 @@ final class RecallTracker {
   }
 
   /** The nodes that have a lease on the inode. */
-  synchronized List<Integer> leasedTo(long inode) {
+  List<Integer> leasedTo(long inode) {
     List<Integer> nodes = new ArrayList<>();
     for (int number : grants.holders(inode)) {
       LeaseHolder holder = byNumber.get(number);
@@ -160,20 +148,20 @@ final class RecallTracker {
   }
 
   /**
-   * Called after a command was applied, with the replica's write lock held.
+   * Called when a command was applied.
    *
    * @param actor the node that sent the command
    * @param dropped whether the actor has dropped this inode itself, so that it needs no recall
    * @return what the command's reply waits for
    */
-  synchronized @Nullable PendingChange changed(
+  @Nullable PendingChange changed(
       Operation operation,
       Reply reply,
       List<Long> inodes,
       int actor,
       LongPredicate dropped,
       long now) {
-    if (closed || (grants.size() == 0 && active.isEmpty())) {
+    if (grants.size() == 0 && pendingChanges == 0) {
       return null;
     }
     PendingChange hold = new PendingChange(inodes);
@@ -185,18 +173,15 @@ final class RecallTracker {
   }
 
   /**
-   * Recalls files before a command is proposed. The replica's lock is held.
+   * Recalls files before a command is proposed.
    *
    * @param actor the node that sent the command
    * @param dropped whether the actor has dropped this file itself and does not have it open
    * @return what ends when no node can open the files under a lease any more
    */
-  synchronized @Nullable PendingChange recallAhead(
+  @Nullable PendingChange recallAhead(
       List<Long> files, int actor, LongPredicate dropped, long now) {
-    if (closed) {
-      throw new NotLeading("this replica led before");
-    }
-    if (files.isEmpty() || (grants.size() == 0 && active.isEmpty())) {
+    if (files.isEmpty() || (grants.size() == 0 && pendingChanges == 0)) {
       return null;
     }
     PendingChange hold = new PendingChange(files);
@@ -208,7 +193,7 @@ final class RecallTracker {
   }
 
   /** For each member that has not answered a recall of some of these files: those files. */
-  synchronized Map<Integer, List<Long>> unanswered(List<Long> files) {
+  Map<Integer, List<Long>> unanswered(List<Long> files) {
     Map<Integer, List<Long>> found = new HashMap<>();
     for (LeaseHolder holder : byNode.values()) {
       List<Long> owed = holder.owes() ? files.stream().filter(holder::owes).toList() : List.of();
@@ -221,10 +206,10 @@ final class RecallTracker {
 
   /**
    * Returns what the reply waits for if the command had been applied before and its reply was found
-   * in the state. The replica's lock is held.
+   * in the state.
    */
-  synchronized @Nullable PendingChange repeated(Operation operation, Reply reply) {
-    if (closed || active.isEmpty()) {
+  @Nullable PendingChange repeated(Operation operation, Reply reply) {
+    if (pendingChanges == 0) {
       return null;
     }
     PendingChange hold = new PendingChange(List.of());
@@ -232,14 +217,13 @@ final class RecallTracker {
     return keep(hold);
   }
 
-  @GuardedBy("this")
   private void recall(long inode, PendingChange hold, IntPredicate needsNone, long now) {
     for (int number : grants.take(inode)) {
       LeaseHolder holder = byNumber.get(number);
       if (holder != null && !needsNone.test(holder.node())) {
         holder.owe(inode, hold, now);
         cooling.put(inode, now + coolingNanos);
-        call(holder);
+        caller.accept(holder);
       }
     }
   }
@@ -248,7 +232,6 @@ final class RecallTracker {
    * Makes the new change wait for each earlier change that its command built on or that its reply
    * could reveal.
    */
-  @GuardedBy("this")
   private void build(PendingChange hold, Operation operation, Reply reply) {
     followEarlier(hold);
     if (AffectedInodes.mayTellOfAny(operation, reply)) {
@@ -276,35 +259,30 @@ final class RecallTracker {
     }
   }
 
-  @GuardedBy("this")
   private @Nullable PendingChange keep(PendingChange hold) {
     if (!hold.isWaiting()) {
       return null;
     }
-    active.add(hold);
+    pendingChanges++;
     hold.inodes().forEach(inode -> latest.put(inode, hold));
     return hold;
   }
 
   /** The node has joined. It has no leases of earlier terms. */
   void joined(int node, long now) {
-    List<PendingChange> over;
-    synchronized (this) {
-      LeaseHolder holder = byNode.get(node);
-      if (holder == null) {
-        holder = newHolder(node, now);
-      }
-      holder.extendTo(now + cacheLeaseNanos);
-      over = release(holder.forgotEarlierTerms());
+    LeaseHolder holder = byNode.get(node);
+    if (holder == null) {
+      holder = newHolder(node, now);
     }
-    complete(over);
+    holder.extendTo(now + cacheLeaseNanos);
+    complete(release(holder.forgotEarlierTerms()));
   }
 
   /**
    * Extends the node's cache lease. False, and not extended, if the node has owed the answer to a
    * recall for more than half a lease: otherwise a change could wait forever.
    */
-  synchronized boolean extend(int node, long now) {
+  boolean extend(int node, long now) {
     LeaseHolder holder = byNode.get(node);
     if (holder == null) {
       return true;
@@ -318,55 +296,46 @@ final class RecallTracker {
 
   /** The node has reported that it leaves and that its cache is gone. */
   void left(int node, long now) {
-    synchronized (this) {
-      LeaseHolder holder = byNode.get(node);
-      if (holder != null) {
-        holder.leave();
-      }
+    LeaseHolder holder = byNode.get(node);
+    if (holder != null) {
+      holder.leave();
     }
     tick(now);
   }
 
-  /** The node's membership has ended. The replica's write lock is held. */
-  synchronized void ended(int node) {
+  /** The node's membership has ended. */
+  void ended(int node) {
     LeaseHolder holder = byNode.remove(node);
     if (holder != null) {
       holder.end();
     }
   }
 
-  /**
-   * Returns the inodes of the next recall to the holder. Null if it owes no answers; then the
-   * calling thread stops.
-   */
-  synchronized @Nullable List<Long> nextRecall(LeaseHolder holder) {
-    if (closed || !holder.owes() || !byNumber.containsKey(holder.number())) {
-      holder.stopCalling();
-      return null;
-    }
-    return holder.nextRecall();
+  /** Whether the holder owes an answer that still matters. */
+  boolean isToBeCalled(LeaseHolder holder) {
+    return holder.owes() && byNumber.containsKey(holder.number());
   }
 
+  /** The holder has answered its {@link LeaseHolder#nextRecall}. */
   void answered(LeaseHolder holder, long now) {
-    List<PendingChange> over;
-    synchronized (this) {
-      over = release(holder.answered(now));
-    }
-    complete(over);
+    complete(release(holder.answered(now)));
+  }
+
+  /** Whether {@link #tick} is needed soon. Otherwise it only frees memory. */
+  boolean waitsForTime() {
+    return pendingChanges > 0 || grants.isNearlyFull();
   }
 
   /** Stops waiting for caches whose lease has expired. */
   void tick(long now) {
     List<PendingChange> over = new ArrayList<>();
-    synchronized (this) {
-      for (LeaseHolder holder : List.copyOf(byNumber.values())) {
-        over.addAll(release(holder.stopWaiting(now)));
-        if (holder.isEnded() && holder.isOver(now)) {
-          byNumber.remove(holder.number());
-        }
+    for (LeaseHolder holder : List.copyOf(byNumber.values())) {
+      over.addAll(release(holder.stopWaiting(now)));
+      if (holder.isEnded() && holder.isOver(now)) {
+        byNumber.remove(holder.number());
       }
-      evict(now);
     }
+    evict(now);
     complete(over);
     cooling.values().removeIf(until -> until <= now);
   }
@@ -375,9 +344,8 @@ final class RecallTracker {
    * Makes room in the table by recalling leases that nobody needs to give up for a change. Later
    * changes of these inodes wait for these recalls too.
    */
-  @GuardedBy("this")
   private void evict(long now) {
-    if (closed || grants.size() < grants.most() / 16 * 15) {
+    if (!grants.isNearlyFull()) {
       return;
     }
     Set<Integer> known = Set.copyOf(byNumber.keySet());
@@ -391,20 +359,17 @@ final class RecallTracker {
   }
 
   /** Recalls the leases on an inode that has not changed. Later changes wait for the answers. */
-  synchronized void recallUnchanged(long inode, long now) {
-    if (!closed) {
-      PendingChange hold = new PendingChange(List.of(inode));
-      recall(inode, hold, node -> false, now);
-      follow(hold, hold.inodes());
-      keep(hold);
-    }
+  void recallUnchanged(long inode, long now) {
+    PendingChange hold = new PendingChange(List.of(inode));
+    recall(inode, hold, node -> false, now);
+    follow(hold, hold.inodes());
+    keep(hold);
   }
 
   /**
    * Counts one wait less for each change in the list. Returns the changes that have ended by this,
    * with those that waited only for them.
    */
-  @GuardedBy("this")
   private List<PendingChange> release(List<PendingChange> waiting) {
     List<PendingChange> over = new ArrayList<>();
     Deque<PendingChange> next = new ArrayDeque<>(waiting);
@@ -412,7 +377,7 @@ final class RecallTracker {
       PendingChange hold = next.removeFirst();
       if (hold.release()) {
         over.add(hold);
-        active.remove(hold);
+        pendingChanges--;
         hold.inodes().forEach(inode -> latest.remove(inode, hold));
         if (hold == earlierTerms) {
           earlierTerms = null;
@@ -425,21 +390,5 @@ final class RecallTracker {
 
   private static void complete(List<PendingChange> over) {
     over.forEach(hold -> hold.done().complete(null));
-  }
-
-  boolean isClosed() {
-    return closed;
-  }
-
-  /** Ends the term. What is still waiting fails with {@link NotLeading}. */
-  void close() {
-    List<PendingChange> abandoned;
-    synchronized (this) {
-      closed = true;
-      abandoned = List.copyOf(active);
-      active.clear();
-    }
-    abandoned.forEach(
-        hold -> hold.done().completeExceptionally(new NotLeading("this replica led before")));
   }
 }

@@ -6,9 +6,8 @@ import io.regionfs.proto.Request;
 import java.util.List;
 
 /**
- * Which nodes have used directories lately, as far as they asked this leader. Safe for use by many
- * threads without a lock. Directories share places, and two threads may write the same place at
- * once. Then a node may get a directory that another one uses, and has to return it.
+ * Which nodes have used directories lately, as far as they asked this leader. Directories share
+ * places, so a node may get a directory that another one uses, and has to return it.
  */
 final class RecentUsers {
   private static final int PLACES = 1 << 15;

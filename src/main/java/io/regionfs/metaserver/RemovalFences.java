@@ -1,6 +1,5 @@
 package io.regionfs.metaserver;
 
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.EndangeredFiles;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
@@ -10,11 +9,11 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -30,8 +29,8 @@ import java.util.function.Supplier;
  *   <li>It raises a fence. Until the command is applied, its files get no grants. A fence stands
  *       for names, not for inodes, so it also covers a file that gets such a name meanwhile.
  *   <li>The grants on the files are recalled. An answer lists the files that are open, and {@link
- *       Recaller} has these opens proposed before the recall counts as answered. If nobody else has
- *       a grant, nothing is sent and nothing waits.
+ *       Outbox} has these opens proposed before the recall counts as answered. If nobody else has a
+ *       grant, nothing is sent and nothing waits.
  *   <li>A node whose cache lease has expired without an answer is assumed to have the files open.
  *   <li>The command is proposed, behind these opens.
  * </ol>
@@ -40,8 +39,6 @@ import java.util.function.Supplier;
  * same steps for the file, and their fence stands until the other one covers it. A rename can also
  * move a whole directory into a tree that is being acquired. So acquisitions and renames between
  * directories wait for each other, in the order in which they began.
- *
- * <p>No thread waits here. No other lock is taken under the monitor.
  */
 final class RemovalFences {
   private static final CompletableFuture<Void> NOW = CompletableFuture.completedFuture(null);
@@ -53,7 +50,7 @@ final class RemovalFences {
   private final RecallTracker recalls;
   private final ProxyOpens opens;
   private final LongSupplier clock;
-  private final Set<Fence> standing = ConcurrentHashMap.newKeySet();
+  private final Set<Fence> standing = new LinkedHashSet<>();
 
   private static final class Fence {
     final Request request;
@@ -85,8 +82,7 @@ final class RemovalFences {
   }
 
   /**
-   * Proposes a command when all opens of its files are in the log. Fails as the proposal does, and
-   * with {@link NotLeading} if the term ends first.
+   * Proposes a command when all opens of its files are in the log. Fails as the proposal does.
    *
    * @param proposal completes when the command has been applied or refused
    */
@@ -113,34 +109,23 @@ final class RemovalFences {
       return NOW;
     }
     List<CompletableFuture<Void>> earlier = new ArrayList<>();
-    synchronized (this) {
-      for (Fence other : standing) {
-        if (fence.acquires() ? other.changesParent() : other.acquires()) {
-          earlier.add(other.lowered);
-        }
+    for (Fence other : standing) {
+      if (fence.acquires() ? other.changesParent() : other.acquires()) {
+        earlier.add(other.lowered);
       }
-      standing.add(fence);
     }
+    standing.add(fence);
     return CompletableFuture.allOf(earlier.toArray(CompletableFuture<?>[]::new));
   }
 
   /** Completes with the command's files when nobody has a usable lease on them. */
   private CompletableFuture<List<Long>> recall(Fence fence) {
-    record Recalled(List<Long> files, CompletableFuture<Void> done) {}
     Request request = fence.request;
-    Recalled recalled =
-        replica.read(
-            namespace -> {
-              List<Long> files = EndangeredFiles.of(namespace, fence.operation);
-              PendingChange hold =
-                  recalls.recallAhead(
-                      files,
-                      request.getNode(),
-                      request.getForgottenList()::contains,
-                      clock.getAsLong());
-              return new Recalled(files, hold == null ? NOW : hold.done());
-            });
-    return recalled.done.thenApply(over -> recalled.files);
+    List<Long> files = replica.read(namespace -> EndangeredFiles.of(namespace, fence.operation));
+    PendingChange hold =
+        recalls.recallAhead(
+            files, request.getNode(), request.getForgottenList()::contains, clock.getAsLong());
+    return (hold == null ? NOW : hold.done()).thenApply(over -> files);
   }
 
   private CompletableFuture<Reply> propose(
@@ -158,10 +143,7 @@ final class RemovalFences {
     return proposal.get();
   }
 
-  /**
-   * The inodes on which a node may not get a lease now. Ask after the grants are in the table: a
-   * fence that is raised later then finds them. The replica's read lock is held.
-   */
+  /** The inodes on which a node may not get a lease now. */
   Set<Long> fenced(Namespace namespace, int node) {
     if (standing.isEmpty()) {
       return Set.of();

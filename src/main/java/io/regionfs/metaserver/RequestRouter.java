@@ -11,18 +11,16 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.ServiceReport;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.InstantSource;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Checks each call, refuses it or passes it to the part of the service that answers it. Also turns
- * failures into replies. Safe for use by many threads; never waits.
+ * failures into replies.
  */
 final class RequestRouter {
   private static final Logger LOG = LoggerFactory.getLogger(RequestRouter.class);
@@ -30,29 +28,26 @@ final class RequestRouter {
   private final MetadataOptions options;
   private final Replica replica;
   private final ReplicatedLog log;
-  private final InstantSource clock;
+  private final Environment environment;
   private final ServiceMetrics metrics;
-  private final Instant started;
+  private final long started;
   private final ReadOnlyHosts readOnlyHosts;
   private final ReplacedProcesses replaced;
-  private final LongAdder commands = new LongAdder();
-  private final LongAdder queries = new LongAdder();
+  private long commands;
+  private long queries;
 
-  /**
-   * @param clock measures the uptime of the service; must not jump
-   */
   RequestRouter(
       MetadataOptions options,
       Replica replica,
       ReplicatedLog log,
-      InstantSource clock,
+      Environment environment,
       ServiceMetrics metrics) {
     this.options = options;
     this.replica = replica;
     this.log = log;
-    this.clock = clock;
+    this.environment = environment;
     this.metrics = metrics;
-    this.started = clock.instant();
+    this.started = environment.nanos();
     this.readOnlyHosts = new ReadOnlyHosts(replica);
     this.replaced = new ReplacedProcesses(replica);
   }
@@ -76,7 +71,7 @@ final class RequestRouter {
       return route(now, request);
     }
     // A deposed leader may not know yet that the sender has joined.
-    return Proposals.barrier(log)
+    return now.barrier()
         .thenCompose(
             passed -> {
               Reply certain = replaced.refusal(request);
@@ -102,10 +97,10 @@ final class RequestRouter {
   }
 
   private CompletableFuture<Reply> query(LeaderState now, Request request) {
-    queries.increment();
+    queries++;
     CompletableFuture<Void> barrier =
         metrics
-            .timeBarrier(Proposals.barrier(log), System.nanoTime())
+            .timeBarrier(now.barrier(), environment.nanos())
             .thenCompose(passed -> now.allowances().before(request.getQuery()));
     return switch (request.getQuery().getQueryCase()) {
       case SPACE ->
@@ -139,7 +134,7 @@ final class RequestRouter {
     if (request.getClientId() == 0 || request.getSequence() == 0) {
       return refuse(Errno.EINVAL, "a command needs the id of its client and a number");
     }
-    commands.increment();
+    commands++;
     return now.command(request);
   }
 
@@ -149,7 +144,7 @@ final class RequestRouter {
       case JOIN -> now.members().join(request);
       // The barrier prevents a replica that was deposed before the call from renewing a lease.
       case RENEW ->
-          Proposals.barrier(log)
+          now.barrier()
               .thenApply(passed -> now.members().renew(membership.getRenew()))
               .thenApply(reply -> now.evictions().renewed(membership.getRenew(), reply));
       case LEAVE -> now.members().leave(membership.getLeave());
@@ -164,9 +159,9 @@ final class RequestRouter {
             .setLeader(options.name())
             .setInodes(replica.read(namespace -> namespace.inodes().count()))
             .setLocks(replica.read(namespace -> namespace.locks().total()))
-            .setCommands(commands.sum())
-            .setQueries(queries.sum())
-            .setUptimeSeconds(Duration.between(started, clock.instant()).toSeconds());
+            .setCommands(commands)
+            .setQueries(queries)
+            .setUptimeSeconds(Duration.ofNanos(environment.nanos() - started).toSeconds());
     return Reply.newBuilder().setService(report).build();
   }
 

@@ -12,6 +12,7 @@ import io.regionfs.proto.Membership.MembershipCase;
 import io.regionfs.proto.Operation.OperationCase;
 import io.regionfs.proto.Query.QueryCase;
 import io.regionfs.proto.Request;
+import io.regionfs.threads.Environment;
 import java.util.EnumMap;
 import java.util.Locale;
 import java.util.Map;
@@ -30,6 +31,7 @@ final class ServiceMetrics {
   private final Map<QueryCase, Timer> queries = new EnumMap<>(QueryCase.class);
   private final Map<OperationCase, Timer> operations = new EnumMap<>(OperationCase.class);
   private final Map<MembershipCase, Timer> memberships = new EnumMap<>(MembershipCase.class);
+  private final Environment environment;
   private final Timer others;
   private final Timer commits;
   private final Timer barriers;
@@ -38,7 +40,8 @@ final class ServiceMetrics {
   private final Counter holds;
   private final Counter leaderChanges;
 
-  ServiceMetrics(MeterRegistry registry) {
+  ServiceMetrics(MeterRegistry registry, Environment environment) {
+    this.environment = environment;
     for (QueryCase kind : QueryCase.values()) {
       queries.put(kind, calls(registry, kind.name()));
     }
@@ -132,8 +135,8 @@ final class ServiceMetrics {
     record(timer == null ? others : timer, startNanos);
   }
 
-  private static void record(Timer timer, long startNanos) {
-    timer.record(System.nanoTime() - startNanos, TimeUnit.NANOSECONDS);
+  private void record(Timer timer, long startNanos) {
+    timer.record(environment.nanos() - startNanos, TimeUnit.NANOSECONDS);
   }
 
   <T> CompletableFuture<T> timeCommit(CompletableFuture<T> commit, long startNanos) {

@@ -22,6 +22,7 @@ import io.regionfs.rpc.RpcTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
 import io.regionfs.verbs.disni.FabricRequest;
@@ -71,7 +72,9 @@ class CutOffProgramTest implements Membership.Listener {
     Replica replica = new Replica();
     MetadataOptions options = new MetadataOptions("test", "here", Duration.ofSeconds(3));
     service =
-        lifetimes.add("service", new MetadataService(options, replica, new LocalLog(replica)));
+        lifetimes.add(
+            "service",
+            new MetadataService(new SystemEnvironment(), options, replica, new LocalLog(replica)));
     lendMemory(lifetimes.add("fabric", device.open()));
   }
 

@@ -24,6 +24,7 @@ import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.testing.Polling;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -88,6 +89,7 @@ final class DelegatingCluster implements AutoCloseable {
     this.directory = directory;
     this.service =
         new MetadataService(
+            new SystemEnvironment(),
             new MetadataOptions("cluster-x", "here", lease, PAUSE).withReleaseAfter(releaseAfter),
             replica,
             log,

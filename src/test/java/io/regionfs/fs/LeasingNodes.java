@@ -13,6 +13,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -38,7 +39,13 @@ final class LeasingNodes implements AutoCloseable {
     MetadataOptions options = new MetadataOptions("test", "here", Duration.ofHours(1));
     service =
         new MetadataService(
-            options, replica, new LocalLog(replica), null, transport, new CompositeMeterRegistry());
+            new SystemEnvironment(),
+            options,
+            replica,
+            new LocalLog(replica),
+            null,
+            transport,
+            new CompositeMeterRegistry());
     server =
         transport.serve(
             TestService.loopback(0),

@@ -13,6 +13,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -42,7 +43,7 @@ public final class TestService implements AutoCloseable {
       throws IOException {
     this.transport = transport;
     Replica replica = new Replica();
-    service = new MetadataService(OPTIONS, replica, new LocalLog(replica));
+    service = new MetadataService(new SystemEnvironment(), OPTIONS, replica, new LocalLog(replica));
     server = transport.serve(loopback(0), service);
     this.one = new Host(one);
     this.two = new Host(two);

@@ -22,6 +22,7 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcException.Outcome;
+import io.regionfs.threads.SystemEnvironment;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -44,7 +45,7 @@ class MetadataClientTest {
 
   private final Replica replica = new Replica();
   private final MetadataService service =
-      new MetadataService(OPTIONS, replica, new LocalLog(replica));
+      new MetadataService(new SystemEnvironment(), OPTIONS, replica, new LocalLog(replica));
 
   @AfterEach
   void close() {

@@ -23,6 +23,7 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -141,6 +142,7 @@ public abstract class MetadataContract {
     Replica replica = new Replica();
     service =
         new MetadataService(
+            new SystemEnvironment(),
             new MetadataOptions("cluster-x", "here", LEASE),
             replica,
             new LocalLog(replica),

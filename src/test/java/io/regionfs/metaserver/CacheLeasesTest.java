@@ -26,6 +26,7 @@ import io.regionfs.rpc.local.LocalTransport;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -150,8 +151,7 @@ class CacheLeasesTest extends ServiceFixture<ElectedLog> {
   }
 
   private void pass(long millis) {
-    now = now.plusMillis(millis);
-    service.tick();
+    time.pass(Duration.ofMillis(millis));
   }
 
   @Test
@@ -337,6 +337,33 @@ class CacheLeasesTest extends ServiceFixture<ElectedLog> {
     assertThat(second).isEmpty();
     a.answerNow();
     assertThat(done(second)).isEqualTo(done(first));
+  }
+
+  @Test
+  void aRecallThatIsRefusedIsRepeatedAfterAPause() {
+    a.answers = false;
+    granted(a, attributes(file));
+    List<Reply> changed = command(chmod(file, 0600));
+    await(() -> !a.unanswered.isEmpty());
+    int timers = time.timers();
+    a.answers = true;
+    a.unanswered.remove(0).reply(Reply.newBuilder().setErrno(Errno.EAGAIN.code()).build());
+    await(() -> time.timers() > timers);
+    assertThat(changed).isEmpty();
+    pass(10);
+    done(changed);
+    assertThat(a.recalls).allMatch(recall -> recall.getInodesList().equals(List.of(file)));
+  }
+
+  @Test
+  void withoutAPendingChangeOnlyTheLeasesOfNodesAreWatched() {
+    granted(a, attributes(file));
+    done(command(chmod(file, 0600)));
+    await(
+        () -> {
+          pass(1);
+          return time.timers() == 1;
+        });
   }
 
   @Test

@@ -37,7 +37,7 @@ class ClockStepsTest extends ServiceFixture<LocalLog> {
   }
 
   private Reply later(Request.Builder request) {
-    now = now.plusMillis(1);
+    time.pass(Duration.ofMillis(1));
     return done(send(request.setRevision(revision)));
   }
 
@@ -86,21 +86,21 @@ class ClockStepsTest extends ServiceFixture<LocalLog> {
   @ValueSource(ints = {-24, 1, 24 * 365})
   void timesAreRightWhenTheClockIsRightAgain(int hours) {
     create("before");
-    clockAhead = Duration.ofHours(hours);
+    time.setDayAhead(Duration.ofHours(hours));
     Attributes wrong = create("meanwhile");
-    assertThat(Messages.instant(wrong.getMtime())).isEqualTo(now.plus(clockAhead));
-    clockAhead = Duration.ZERO;
-    assertThat(Messages.instant(create("after").getMtime())).isEqualTo(now);
-    assertThat(Messages.instant(attributes(ROOT).getCtime())).isEqualTo(now);
-    assertThat(touch(wrong.getInode())).isEqualTo(now);
+    assertThat(Messages.instant(wrong.getMtime())).isEqualTo(time.timeOfDay());
+    time.setDayAhead(Duration.ZERO);
+    assertThat(Messages.instant(create("after").getMtime())).isEqualTo(time.timeOfDay());
+    assertThat(Messages.instant(attributes(ROOT).getCtime())).isEqualTo(time.timeOfDay());
+    assertThat(touch(wrong.getInode())).isEqualTo(time.timeOfDay());
   }
 
   @Test
   void commandsOfOlderNodesKeepTheirRule() {
     revision = 0;
-    clockAhead = YEAR;
+    time.setDayAhead(YEAR);
     Attributes wrong = create("meanwhile");
-    clockAhead = Duration.ZERO;
+    time.setDayAhead(Duration.ZERO);
     assertThat(touch(wrong.getInode())).isEqualTo(Messages.instant(wrong.getCtime()).plusNanos(1));
   }
 
@@ -108,9 +108,9 @@ class ClockStepsTest extends ServiceFixture<LocalLog> {
   @Test
   void aHomeDoesNotBringBackAReplacedChangeTime() {
     int node = join(1);
-    clockAhead = YEAR;
+    time.setDayAhead(YEAR);
     Attributes file = create("f");
-    clockAhead = Duration.ZERO;
+    time.setDayAhead(Duration.ZERO);
     long inode = file.getInode();
     touch(inode);
     command(
@@ -121,14 +121,14 @@ class ClockStepsTest extends ServiceFixture<LocalLog> {
     command(
         Operation.newBuilder()
             .setClose(Close.newBuilder().setInode(inode).setNode(node).setSettled(home)));
-    assertThat(Messages.instant(attributes(inode).getCtime())).isEqualTo(now);
+    assertThat(Messages.instant(attributes(inode).getCtime())).isEqualTo(time.timeOfDay());
   }
 
   @Test
   void holdersOfDirectoriesHearTheTime() {
-    clockAhead = YEAR;
+    time.setDayAhead(YEAR);
     Reply reply = command(Operation.newBuilder().setDelegated(Delegated.newBuilder().setNode(1)));
-    assertThat(Messages.instant(reply.getClock())).isEqualTo(now.plus(YEAR));
+    assertThat(Messages.instant(reply.getClock())).isEqualTo(time.timeOfDay());
   }
 
   @ParameterizedTest
@@ -136,14 +136,14 @@ class ClockStepsTest extends ServiceFixture<LocalLog> {
   void aHostIsForgottenADayAfterItHasLeft(int days) {
     int first = join(1);
     leave(first);
-    clockAhead = Duration.ofDays(days);
+    time.setDayAhead(Duration.ofDays(days));
     int second = join(2);
     leave(second);
-    clockAhead = Duration.ZERO;
+    time.setDayAhead(Duration.ZERO);
     join(3);
     assertThat(isKnown(first)).isTrue();
     assertThat(isKnown(second)).isTrue();
-    now = now.plus(Duration.ofHours(25));
+    time.jump(Duration.ofHours(25));
     join(4);
     assertThat(isKnown(first)).isFalse();
     assertThat(isKnown(second)).isFalse();

@@ -1,7 +1,6 @@
 package io.regionfs.metaserver;
 
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
-import io.regionfs.metaserver.LeaderState.Clocks;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.NodeId;
@@ -9,18 +8,25 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.ManualEnvironment;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.InstantSource;
+import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 
 /**
- * A metadata service for real nodes, with a clock of leases that the test moves. The clock never
- * gets half a lease ahead of a running node's last renewal. So a slow machine ends no lease, and
- * the service never takes a cache for expired that its node still uses.
+ * A metadata service for real nodes, with a clock that follows the real one, and that the test can
+ * move on. The clock never gets half a lease ahead of a running node's last renewal. So a slow
+ * machine ends no lease, and the service never takes a cache for expired that its node still uses.
+ * A node that has ended keeps its lease until the test moves the clock.
  */
 @SuppressWarnings("MustBeClosedChecker") // closed in close()
 public final class ClockedService implements AutoCloseable {
@@ -29,18 +35,54 @@ public final class ClockedService implements AutoCloseable {
 
   private static final Duration MOST_AHEAD = LEASE.dividedBy(2);
 
+  private static final Duration STEP = Duration.ofMillis(10);
+
   private final MetadataService service;
   private final RpcServer server;
 
   /** When each running node has joined or renewed its lease last. */
-  private final Map<Integer, Instant> heard = new ConcurrentHashMap<>();
+  private final Map<Integer, Long> heard = new ConcurrentHashMap<>();
 
-  private volatile Instant now = Instant.EPOCH;
+  /** The same for nodes that have ended. */
+  private final Map<Integer, Long> ended = new ConcurrentHashMap<>();
+
+  private volatile boolean closed;
+  private final ManualEnvironment time = new WithRealPauses();
+
+  /** Real nodes need repeated calls and the real time of day, also while the clock stands. */
+  private static final class WithRealPauses extends ManualEnvironment {
+    private final Environment real = new SystemEnvironment();
+
+    @Override
+    public Instant timeOfDay() {
+      return real.timeOfDay();
+    }
+
+    @Override
+    public synchronized Timer schedule(Duration delay, Runnable task) {
+      AtomicBoolean due = new AtomicBoolean(true);
+      Runnable once =
+          () -> {
+            if (due.getAndSet(false)) {
+              task.run();
+            }
+          };
+      Timer manual = super.schedule(delay, once);
+      real.schedule(
+          delay,
+          () -> {
+            manual.cancel();
+            once.run();
+          });
+      return () -> due.set(false);
+    }
+  }
 
   public ClockedService(RpcTransport transport, InetSocketAddress address) throws IOException {
     Replica replica = new Replica();
     service =
         new MetadataService(
+            time,
             new MetadataOptions(
                 "test",
                 "here",
@@ -54,18 +96,28 @@ public final class ClockedService implements AutoCloseable {
             null,
             transport,
             new CompositeMeterRegistry(),
-            new Clocks(InstantSource.system(), () -> now),
             HeapLimit.ofProcess());
     server = transport.serve(address, this::handle);
+    followRealTime();
+  }
+
+  private synchronized void followRealTime() {
+    long over = time.nanos() - 2 * LEASE.toNanos();
+    ended.values().removeIf(last -> last < over);
+    advance(STEP, ended.values());
+    if (!closed) {
+      new SystemEnvironment().schedule(STEP, this::followRealTime);
+    }
   }
 
   private void handle(Request request, RpcResponder responder) {
-    Instant received = now;
+    long received = time.nanos();
     service.handle(
         request,
         reply -> {
           if (reply.hasJoined()) {
             heard.put(reply.getJoined().getNode(), received);
+            ended.remove(reply.getJoined().getNode());
           } else if (reply.hasRenewed()) {
             heard.replace(request.getMembership().getRenew().getNode(), received);
           }
@@ -77,24 +129,28 @@ public final class ClockedService implements AutoCloseable {
     return server.address();
   }
 
-  /** The clock no longer waits for this node, until it joins again. */
+  /** {@link #advance} no longer waits for this node, until it joins again. */
   public void ended(NodeId node) {
+    ended.put(node.value(), heard.getOrDefault(node.value(), time.nanos()));
     heard.remove(node.value());
   }
 
   /** Moves the clock by this time, or as far as the running nodes allow. */
-  public synchronized void advance(Duration most) {
-    Instant next = now.plus(most.compareTo(MOST_AHEAD) < 0 ? most : MOST_AHEAD);
-    for (Instant last : heard.values()) {
-      next = next.isAfter(last.plus(MOST_AHEAD)) ? last.plus(MOST_AHEAD) : next;
+  public void advance(Duration most) {
+    advance(most, List.of());
+  }
+
+  private synchronized void advance(Duration most, Collection<Long> otherRenewals) {
+    long step = Math.min(most.toNanos(), MOST_AHEAD.toNanos());
+    for (long last : Stream.concat(heard.values().stream(), otherRenewals.stream()).toList()) {
+      step = Math.min(step, last + MOST_AHEAD.toNanos() - time.nanos());
     }
-    now = next.isAfter(now) ? next : now;
-    service.tick();
-    service.expireLeases();
+    time.pass(Duration.ofNanos(Math.max(0, step)));
   }
 
   @Override
   public void close() {
+    closed = true;
     server.close();
     service.close();
   }

@@ -16,6 +16,7 @@ import io.regionfs.proto.Renew;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Time;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -134,7 +135,8 @@ class LeadershipTest extends ServiceFixture<ElectedLog> {
     // What the other leader did meanwhile, its clock an hour ahead.
     replica.apply(
         io.regionfs.proto.Command.newBuilder()
-            .setStamp(Time.newBuilder().setSeconds(now.plusSeconds(3600).getEpochSecond()))
+            .setStamp(
+                Time.newBuilder().setSeconds(time.timeOfDay().plusSeconds(3600).getEpochSecond()))
             .setNewInode(70)
             .setOperation(
                 Operation.newBuilder()
@@ -144,7 +146,7 @@ class LeadershipTest extends ServiceFixture<ElectedLog> {
     Reply third = call(creation("c"));
     assertThat(third.getAttributes().getInode()).isEqualTo(71);
     assertThat(instant(third.getAttributes().getBtime()))
-        .isAfter(now.plusSeconds(3600))
+        .isAfter(time.timeOfDay().plusSeconds(3600))
         .isAfter(instant(first.getAttributes().getBtime()));
   }
 
@@ -163,11 +165,9 @@ class LeadershipTest extends ServiceFixture<ElectedLog> {
     assertThat(joined.getJoined().getTerm()).isEqualTo(1);
     assertThat(joined.getJoined().getCacheLeaseMillis()).isEqualTo(2500);
     log.elect(false, 2, OTHER);
-    now = now.plusSeconds(60);
-    service.expireLeases();
+    time.jump(Duration.ofSeconds(60));
     log.elect(true, 3, "here");
-    now = now.plusSeconds(2);
-    service.expireLeases();
+    time.jump(Duration.ofSeconds(2));
     Request.Builder renew = Request.newBuilder();
     renew.getMembershipBuilder().setRenew(Renew.newBuilder().setNode(1));
     Reply renewed = call(renew);

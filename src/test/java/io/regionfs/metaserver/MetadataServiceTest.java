@@ -4,7 +4,6 @@ import static io.regionfs.metaserver.state.Tree.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
-import io.regionfs.metaserver.LeaderState.Clocks;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.Errno;
@@ -65,15 +64,6 @@ class MetadataServiceTest extends ServiceFixture<LocalLog> {
     return membership(
         Membership.newBuilder()
             .setRenew(Renew.newBuilder().setNode(node).setCapacityBytes(100).setUsedBytes(7)));
-  }
-
-  /** Lets time pass as the sweeper sees it. */
-  private void pass(Duration duration) {
-    Instant end = now.plus(duration);
-    while (now.isBefore(end)) {
-      now = now.plusSeconds(1);
-      service.expireLeases();
-    }
   }
 
   private List<NodeInfo> nodes() {
@@ -145,9 +135,9 @@ class MetadataServiceTest extends ServiceFixture<LocalLog> {
     renew(1);
     renew(2);
     assertThat(capacity()).isEqualTo(200);
-    pass(Duration.ofSeconds(6));
+    time.pass(Duration.ofSeconds(6));
     assertThat(renew(2).getRenewed().getExpired()).isFalse();
-    pass(Duration.ofSeconds(6));
+    time.pass(Duration.ofSeconds(6));
     assertThat(nodes()).extracting(NodeInfo::getAlive).containsExactly(false, true);
     assertThat(capacity()).isEqualTo(100);
     assertThat(renew(1).getRenewed().getExpired()).isTrue();
@@ -163,17 +153,16 @@ class MetadataServiceTest extends ServiceFixture<LocalLog> {
     Operation.Builder open =
         Operation.newBuilder().setOpen(Open.newBuilder().setInode(file).setNode(1));
     assertThat(command(open).getErrno()).isZero();
-    pass(Duration.ofSeconds(12));
+    time.pass(Duration.ofSeconds(12));
     assertThat(command(open).getErrno()).isEqualTo(Errno.ESTALE.code());
   }
 
   @Test
   void aServiceThatWasStoppedGivesEveryoneAFreshLease() {
     join("a", 1);
-    now = now.plus(Duration.ofHours(1));
-    service.expireLeases();
+    time.jump(Duration.ofHours(1));
     assertThat(nodes()).extracting(NodeInfo::getAlive).containsExactly(true);
-    pass(Duration.ofSeconds(12));
+    time.pass(Duration.ofSeconds(12));
     assertThat(nodes()).extracting(NodeInfo::getAlive).containsExactly(false);
   }
 
@@ -182,13 +171,13 @@ class MetadataServiceTest extends ServiceFixture<LocalLog> {
     join("a", 1);
     try (MetadataService next =
         new MetadataService(
+            time,
             new MetadataOptions("cluster", "there", LEASE),
             replica,
             new LocalLog(replica),
             null,
             null,
             new CompositeMeterRegistry(),
-            new Clocks(() -> now, () -> now),
             heap.limit)) {
       List<Reply> replies = new ArrayList<>();
       Membership.Builder renew = Membership.newBuilder().setRenew(Renew.newBuilder().setNode(1));
@@ -212,11 +201,11 @@ class MetadataServiceTest extends ServiceFixture<LocalLog> {
   void stampsGrowEvenIfTheClockStandsOrGoesBack() {
     Instant last = Instant.EPOCH;
     for (int i = 0; i < 5; i++) {
-      io.regionfs.proto.Time time = create("f" + i).getAttributes().getBtime();
-      Instant made = Instant.ofEpochSecond(time.getSeconds(), time.getNanos());
+      io.regionfs.proto.Time stamp = create("f" + i).getAttributes().getBtime();
+      Instant made = Instant.ofEpochSecond(stamp.getSeconds(), stamp.getNanos());
       assertThat(made).isAfter(last);
       last = made;
-      now = now.minusSeconds(i);
+      time.setDayAhead(Duration.ofSeconds(-i * (i + 1L) / 2));
     }
   }
 

@@ -16,6 +16,7 @@ import io.regionfs.proto.Rename;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetAttributes;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -256,7 +257,14 @@ class NoStaleReadTest {
     log.elect(true, 1, "");
     ExecutorService threads = Executors.newCachedThreadPool();
     try (MetadataService service =
-        new MetadataService(options, replica, log, null, transport, new CompositeMeterRegistry())) {
+        new MetadataService(
+            new SystemEnvironment(),
+            options,
+            replica,
+            log,
+            null,
+            transport,
+            new CompositeMeterRegistry())) {
       InetSocketAddress any = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
       InetSocketAddress address = transport.serve(any, service).address();
       for (int i = 0; i < NODES; i++) {

@@ -85,10 +85,7 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
   }
 
   private void pass(int seconds) {
-    for (int second = 0; second < seconds; second++) {
-      now = now.plus(Duration.ofSeconds(1));
-      service.expireLeases();
-    }
+    time.pass(Duration.ofSeconds(seconds));
   }
 
   private static String refused(Errno errno, List<Reply> replies) {

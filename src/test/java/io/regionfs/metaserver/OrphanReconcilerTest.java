@@ -22,6 +22,7 @@ import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.local.LocalTransport;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
@@ -98,7 +99,7 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     long file = createOpenBy(writer, home);
     assertThat(attributes(file).getAtHome()).isTrue();
     leave(writer);
-    await(() -> !attributes(file).getAtHome());
+    letTimePassUntil(() -> !attributes(file).getAtHome());
     assertThat(attributes(file).getSize()).isEqualTo(4711);
   }
 
@@ -111,10 +112,10 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     int writer = join("writer", 7002);
     long file = createOpenBy(writer, home);
     leave(writer);
-    await(() -> asked.get() >= 2);
+    letTimePassUntil(() -> asked.get() >= 2);
     assertThat(attributes(file).getAtHome()).isTrue();
     direct = false;
-    await(() -> !attributes(file).getAtHome());
+    letTimePassUntil(() -> !attributes(file).getAtHome());
   }
 
   @Test
@@ -128,7 +129,7 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     assertThat(attributes(file).getAtHome()).isTrue();
     serveHome(7001);
     join("home", 7001);
-    await(() -> !attributes(file).getAtHome());
+    letTimePassUntil(() -> !attributes(file).getAtHome());
   }
 
   @Test
@@ -149,7 +150,7 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     long file = createOpenBy(home, home);
     Attributes created = attributes(file);
     join("home", 7001);
-    await(() -> !attributes(file).getAtHome());
+    letTimePassUntil(() -> !attributes(file).getAtHome());
     assertThat(attributes(file)).isEqualTo(created.toBuilder().setAtHome(false).build());
   }
 
@@ -162,7 +163,7 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     leave(writer);
     serveHome(7001);
     log.elect(true, 2, "here");
-    await(() -> !attributes(file).getAtHome());
+    letTimePassUntil(() -> !attributes(file).getAtHome());
   }
 
   @Test
@@ -176,8 +177,7 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     leave(other);
     log.elect(true, 2, "here");
     join("another", 7004);
-    now = now.plusSeconds(3);
-    service.tick();
+    time.pass(Duration.ofSeconds(3));
     assertThat(attributes(file).getAtHome()).isTrue();
     assertThat(asked.get()).isZero();
   }

@@ -6,7 +6,6 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetAttributes;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -19,7 +18,7 @@ class RecallTrackerTest {
   private static final long SECOND = 1_000_000_000L;
 
   private final GrantTable grants = new GrantTable(1600);
-  private final List<LeaseHolder> called = new ArrayList<>();
+  private final Set<LeaseHolder> called = new HashSet<>();
   private final RecallTracker recalls =
       new RecallTracker(grants, Duration.ofSeconds(10), Duration.ofMillis(250), called::add);
 
@@ -46,7 +45,7 @@ class RecallTrackerTest {
     recalls.tick(0);
     assertThat(grants.size()).isEqualTo(1400);
     assertThat(called).containsExactly(holder);
-    Set<Long> recalled = new HashSet<>(Objects.requireNonNull(recalls.nextRecall(holder)));
+    Set<Long> recalled = new HashSet<>(holder.nextRecall());
     assertThat(recalled).hasSize(200);
     long one = recalled.iterator().next();
     PendingChange hold = change(one);
@@ -54,7 +53,7 @@ class RecallTrackerTest {
     recalls.answered(holder, 0);
     assertThat(hold.done()).isCompleted();
     assertThat(recalls.holdsNone()).isTrue();
-    assertThat(recalls.nextRecall(holder)).isNull();
+    assertThat(recalls.isToBeCalled(holder)).isFalse();
   }
 
   @Test
@@ -65,7 +64,7 @@ class RecallTrackerTest {
     PendingChange second = change(5);
     assertThat(second).isNotSameAs(first);
     assertThat(recalls.holdOn(5)).isSameAs(second);
-    recalls.nextRecall(holder);
+    holder.nextRecall();
     recalls.answered(holder, 0);
     assertThat(first.done()).isCompleted();
     assertThat(second.done()).isCompleted();
@@ -78,15 +77,14 @@ class RecallTrackerTest {
     grants.add(5, holder.number());
     grants.add(6, holder.number());
     PendingChange first = change(5);
-    assertThat(recalls.nextRecall(holder)).containsExactly(5L);
+    assertThat(holder.nextRecall()).containsExactly(5L);
     PendingChange second = change(6);
     recalls.answered(holder, 0);
     assertThat(first.done()).isCompleted();
     assertThat(second.done()).isNotDone();
-    assertThat(recalls.nextRecall(holder)).containsExactly(6L);
+    assertThat(holder.nextRecall()).containsExactly(6L);
     recalls.answered(holder, 0);
     assertThat(second.done()).isCompleted();
-    assertThat(called).hasSize(1);
   }
 
   @Test
@@ -100,15 +98,5 @@ class RecallTrackerTest {
     assertThat(hold.done()).isNotDone();
     recalls.tick(11 * SECOND);
     assertThat(hold.done()).isCompleted();
-  }
-
-  @Test
-  void holdsFailWhenTheTermEnds() {
-    LeaseHolder holder = join();
-    grants.add(5, holder.number());
-    PendingChange hold = change(5);
-    recalls.close();
-    assertThat(hold.done()).isCompletedExceptionally();
-    assertThat(recalls.nextRecall(holder)).isNull();
   }
 }

@@ -27,6 +27,7 @@ import io.regionfs.rpc.local.LocalTransport;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -96,7 +97,7 @@ class RemovalFencesTest extends ServiceFixture<ElectedLog> {
     Membership.Builder renew =
         Membership.newBuilder().setRenew(Renew.newBuilder().setNode(node.id));
     Reply[] reply = new Reply[1];
-    await(
+    letTimePassUntil(
         () -> {
           reply[0] = answer(membership(renew));
           return reply[0].getErrno() == 0;
@@ -160,8 +161,7 @@ class RemovalFencesTest extends ServiceFixture<ElectedLog> {
   }
 
   private void outwaitCacheLeases() {
-    now = now.plusMillis(BEYOND_CACHE_LEASE_MILLIS);
-    service.tick();
+    time.pass(Duration.ofMillis(BEYOND_CACHE_LEASE_MILLIS));
   }
 
   @Test
@@ -234,7 +234,7 @@ class RemovalFencesTest extends ServiceFixture<ElectedLog> {
     done(removed);
     assertThat(exists(file)).isTrue();
     reader.silent = false;
-    await(() -> renew(reader).getCountedOpensList().contains(second));
+    letTimePassUntil(() -> renew(reader).getCountedOpensList().contains(second));
   }
 
   @Test

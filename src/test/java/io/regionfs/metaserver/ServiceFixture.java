@@ -3,15 +3,14 @@ package io.regionfs.metaserver;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
-import io.regionfs.metaserver.LeaderState.Clocks;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.FakeHeap;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.ManualEnvironment;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -29,11 +28,7 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
 
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-  volatile Instant now = Instant.parse("2026-01-01T00:00:00Z");
-
-  /** How far the time of day is ahead of {@link #now}, which measures leases. */
-  volatile Duration clockAhead = Duration.ZERO;
-
+  final ManualEnvironment time = new ManualEnvironment();
   final Replica replica = new Replica();
   final FakeHeap heap = new FakeHeap();
   final L log;
@@ -53,13 +48,13 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
     log = newLog.apply(replica);
     service =
         new MetadataService(
+            time,
             new MetadataOptions("cluster", "here", LEASE),
             replica,
             log,
             null,
             transport,
             new CompositeMeterRegistry(),
-            new Clocks(() -> now.plus(clockAhead), () -> now),
             heap.limit);
   }
 
@@ -93,9 +88,7 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
   }
 
   Reply call(Request.Builder request) {
-    List<Reply> replies = send(request);
-    assertThat(replies).hasSize(1);
-    return replies.get(0);
+    return answer(send(request));
   }
 
   static void await(BooleanSupplier condition) {
@@ -104,6 +97,17 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
       assertThat(System.nanoTime() - end).as("waited too long").isNegative();
       LockSupport.parkNanos(1_000_000);
     }
+  }
+
+  /** For what is repeated after a pause. At most a second passes, so that no lease ends. */
+  final void letTimePassUntil(BooleanSupplier condition) {
+    long end = time.nanos() + Duration.ofSeconds(1).toNanos();
+    await(
+        () -> {
+          // A call that is under way takes real time. Its end sets a timer, or brings the result.
+          time.pass(Duration.ofMillis(time.nanos() < end && time.isIdle() ? 1 : 0));
+          return condition.getAsBoolean();
+        });
   }
 
   /** The only reply to a request, which may come later. */

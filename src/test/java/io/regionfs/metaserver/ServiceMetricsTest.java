@@ -10,6 +10,7 @@ import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Request;
+import io.regionfs.threads.SystemEnvironment;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
@@ -30,6 +31,7 @@ class ServiceMetricsTest {
     ElectedLog log = new ElectedLog(replica);
     try (MetadataService service =
         new MetadataService(
+            new SystemEnvironment(),
             new MetadataOptions("cluster", "here", Duration.ofSeconds(10)),
             replica,
             log,

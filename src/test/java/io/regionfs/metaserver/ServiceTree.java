@@ -19,6 +19,7 @@ import io.regionfs.model.PermissionScenario.Node;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -44,6 +45,7 @@ final class ServiceTree implements AutoCloseable {
     Replica replica = new Replica();
     service =
         new MetadataService(
+            new SystemEnvironment(),
             new MetadataOptions("cluster-x", "here", Duration.ofMinutes(1)),
             replica,
             new LocalLog(replica),

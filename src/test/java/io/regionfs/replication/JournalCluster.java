@@ -44,6 +44,7 @@ import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
@@ -100,6 +101,7 @@ final class JournalCluster implements AutoCloseable {
         shared.add(
             "service",
             new MetadataService(
+                new SystemEnvironment(),
                 options,
                 replica,
                 new LocalLog(replica),

@@ -17,6 +17,7 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -54,6 +55,7 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
         lifetimes.add(
             "service",
             new MetadataService(
+                new SystemEnvironment(),
                 new MetadataOptions(options.clusterId(), name, MetadataOptions.DEFAULT_LEASE)
                     .withReleaseAfter(releaseAfter),
                 replica,

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Commands on single files update the index as they are applied, and an {@link EvictionSweep}
  * finds the rest. An outdated index costs order, never a file: see {@link EvictCommand}.
  *
- * <p>Safe for use by many threads. The monitor is taken after the replica's lock.
+ * <p>Not safe for use by several threads.
  */
 public final class EvictionIndex {
   static final Comparator<File> OLDEST_FIRST =
@@ -45,7 +45,7 @@ public final class EvictionIndex {
   private final Map<Long, File> files = new HashMap<>();
   private final Map<Long, Tree> trees = new TreeMap<>();
 
-  private volatile boolean evictsLeftovers;
+  private boolean evictsLeftovers;
 
   /** One file. Guarded by the index. */
   static final class File {
@@ -56,7 +56,7 @@ public final class EvictionIndex {
     long opened;
 
     /** No earlier than the last write, also if a program has set the file's time back. */
-    volatile long written;
+    long written;
 
     /** What {@link Inode#writtenAt} was when the index last looked. */
     private long writtenByTimes;
@@ -109,11 +109,11 @@ public final class EvictionIndex {
         && EvictionRule.of(names.inodes(), found).applies();
   }
 
-  public synchronized boolean contains(long inode) {
+  public boolean contains(long inode) {
     return files.containsKey(inode);
   }
 
-  synchronized List<File> files() {
+  List<File> files() {
     return List.copyOf(files.values());
   }
 
@@ -128,7 +128,6 @@ public final class EvictionIndex {
     return evictsLeftovers;
   }
 
-  /** The caller holds the monitor. */
   Collection<Tree> trees() {
     return trees.values();
   }
@@ -138,7 +137,7 @@ public final class EvictionIndex {
    *
    * @return whether it may have changed the rules of directories, so that a sweep is due
    */
-  public synchronized boolean applied(Namespace names, Command command, Changes changes) {
+  public boolean applied(Namespace names, Command command, Changes changes) {
     Inodes inodes = names.inodes();
     Operation operation = command.getOperation();
     if (operation.hasEvict()) {
@@ -246,8 +245,7 @@ public final class EvictionIndex {
   }
 
   /** Adds a name, if it is one of a file that may be removed. */
-  synchronized void add(
-      Inodes inodes, Place place, long opened, Function<Directory, EvictionRule> rules) {
+  void add(Inodes inodes, Place place, long opened, Function<Directory, EvictionRule> rules) {
     File file =
         files.computeIfAbsent(
             place.entry().inode, id -> new File(inodes.of(place.entry()), opened));
@@ -258,8 +256,7 @@ public final class EvictionIndex {
   }
 
   /** Brings a file up to date. Returns its inode; null if it has left the index. */
-  synchronized @Nullable Inode refresh(
-      Inodes inodes, File file, Function<Directory, EvictionRule> rules) {
+  @Nullable Inode refresh(Inodes inodes, File file, Function<Directory, EvictionRule> rules) {
     leaveTree(file);
     Inode inode = inodes.find(file.inode);
     List<Place> names = new ArrayList<>();
@@ -314,7 +311,7 @@ public final class EvictionIndex {
   }
 
   /** Forgets the counts of directories that evict no more. */
-  synchronized void dropUnusedTrees(Inodes inodes) {
+  void dropUnusedTrees(Inodes inodes) {
     trees
         .values()
         .removeIf(tree -> tree.counts.getFiles() == 0 && !inodes.evicting().contains(tree.top));
@@ -325,7 +322,7 @@ public final class EvictionIndex {
    *
    * @param time of the last one, in nanoseconds since 1970
    */
-  public synchronized void opened(long inode, long time, int hits) {
+  public void opened(long inode, long time, int hits) {
     File file = files.get(inode);
     Tree tree = file == null ? null : file.tree;
     if (file != null && tree != null) {
@@ -335,19 +332,19 @@ public final class EvictionIndex {
   }
 
   /** When the file was last opened; 0 if it is not in the index. */
-  public synchronized long openedAt(long inode) {
+  public long openedAt(long inode) {
     File file = files.get(inode);
     return file == null ? 0 : file.opened;
   }
 
   /** As {@link File#written}; 0 if the file is not in the index. */
-  public synchronized long writtenAt(long inode) {
+  public long writtenAt(long inode) {
     File file = files.get(inode);
     return file == null ? 0 : file.written;
   }
 
   /** The directories that evict, with their counts. */
-  public synchronized EvictingDirectories list(Namespace names) {
+  public EvictingDirectories list(Namespace names) {
     Inodes inodes = names.inodes();
     List<Long> tops = inodes.evicting().stream().limit(MOST_LISTED).toList();
     DirectoryPaths paths = new DirectoryPaths(inodes, tops);

@@ -3,17 +3,19 @@ package io.regionfs.metaserver.state;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
+import io.regionfs.threads.EventLoop;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A replica's copy of the namespace, with its lock. The log applies commands to it one after the
- * other, while many threads read it for queries. Nothing that runs under the lock waits for
- * anything else.
+ * other, as events of the service. Other threads read it for snapshots and metrics. Nothing that
+ * runs under the lock waits for anything else.
  */
 public final class Replica {
   private static final int SLICE = 512;
@@ -23,7 +25,9 @@ public final class Replica {
   @GuardedBy("lock")
   private Namespace namespace = new Namespace();
 
-  private volatile ChangeListener listener = (command, reply, changed) -> {};
+  private volatile @Nullable Listening listening;
+
+  private record Listening(EventLoop loop, ChangeListener listener) {}
 
   public Replica() {
     // Loads the classes that a snapshot needs. During the first snapshot, this would hold commands
@@ -43,13 +47,20 @@ public final class Replica {
     void changed(Command command, Reply reply, Changes changed);
   }
 
-  /** Sets the only listener. */
-  public void listen(ChangeListener listener) {
-    this.listener = listener;
+  /** Sets the only listener. From now on, each change of the state is an event of its loop. */
+  public void listen(EventLoop loop, ChangeListener listener) {
+    listening = new Listening(loop, listener);
   }
 
   /** Applies the next command of the log. */
   public Reply apply(Command command) {
+    Listening now = listening;
+    return now == null
+        ? apply(command, (applied, reply, changed) -> {})
+        : now.loop.call(() -> apply(command, now.listener));
+  }
+
+  private Reply apply(Command command, ChangeListener listener) {
     lock.writeLock().lock();
     try {
       Reply reply = namespace.apply(command);
@@ -111,6 +122,15 @@ public final class Replica {
   }
 
   private void replace(Namespace other) {
+    Listening now = listening;
+    if (now == null) {
+      set(other);
+    } else {
+      now.loop.run(() -> set(other));
+    }
+  }
+
+  private void set(Namespace other) {
     lock.writeLock().lock();
     try {
       namespace = other;

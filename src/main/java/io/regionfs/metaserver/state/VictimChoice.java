@@ -78,12 +78,10 @@ public final class VictimChoice {
   }
 
   private Use evictable(Predicate<Tree> wanted) {
-    synchronized (index) {
-      return index.trees().stream()
-          .filter(wanted)
-          .map(tree -> new Use(tree.order.size(), tree.orderedBytes))
-          .reduce(Use.NONE, Use::plus);
-    }
+    return index.trees().stream()
+        .filter(wanted)
+        .map(tree -> new Use(tree.order.size(), tree.orderedBytes))
+        .reduce(Use.NONE, Use::plus);
   }
 
   /** Files that free {@code most} bytes at a host, or as many as possible. */
@@ -217,34 +215,32 @@ public final class VictimChoice {
     List<Victim> victims = new ArrayList<>();
     Use freed = Use.NONE;
     boolean closing = false;
-    synchronized (index) {
-      index.trees().stream()
-          .filter(need.trees)
-          .forEach(
-              tree -> {
-                advance(next, tree.order.iterator());
-                if (need.leftovers) {
-                  advance(next, tree.leftovers.iterator());
-                }
-              });
-      while (!next.isEmpty()
-          && (!need.least.fitsInto(freed)
-              || (!need.most.fitsInto(freed) && victims.size() < MOST_AHEAD))) {
-        Cursor cursor = next.remove();
-        if (!cursor.file.regular && freed.inodes() >= need.most.inodes()) {
-          continue; // leftovers free no bytes
+    index.trees().stream()
+        .filter(need.trees)
+        .forEach(
+            tree -> {
+              advance(next, tree.order.iterator());
+              if (need.leftovers) {
+                advance(next, tree.leftovers.iterator());
+              }
+            });
+    while (!next.isEmpty()
+        && (!need.least.fitsInto(freed)
+            || (!need.most.fitsInto(freed) && victims.size() < MOST_AHEAD))) {
+      Cursor cursor = next.remove();
+      if (!cursor.file.regular && freed.inodes() >= need.most.inodes()) {
+        continue; // leftovers free no bytes
+      }
+      advance(next, cursor.rest);
+      Inode file = inodes.find(cursor.file.inode);
+      Use gain = file == null || need.spared.contains(file.id) ? Use.NONE : need.gain.apply(file);
+      if (file != null && !gain.equals(Use.NONE)) {
+        Victim victim = check.victim(file, cursor.file.names);
+        if (victim != null) {
+          victims.add(victim);
+          freed = freed.plus(gain);
         }
-        advance(next, cursor.rest);
-        Inode file = inodes.find(cursor.file.inode);
-        Use gain = file == null || need.spared.contains(file.id) ? Use.NONE : need.gain.apply(file);
-        if (file != null && !gain.equals(Use.NONE)) {
-          Victim victim = check.victim(file, cursor.file.names);
-          if (victim != null) {
-            victims.add(victim);
-            freed = freed.plus(gain);
-          }
-          closing |= file.opens != null && now - cursor.file.opened < CLOSING_NANOS;
-        }
+        closing |= file.opens != null && now - cursor.file.opened < CLOSING_NANOS;
       }
     }
     boolean useless = need.most.inodes() == 0 && freed.bytes() == 0; // only empty files

@@ -13,6 +13,7 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Time;
+import io.regionfs.threads.SystemEnvironment;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -53,6 +54,7 @@ public final class ChangeRate {
       ReplicaCluster.Member leading = cluster.leader();
       try (MetadataService meta =
           new MetadataService(
+              new SystemEnvironment(),
               new MetadataOptions("bench", "here", MetadataOptions.DEFAULT_LEASE),
               leading.replica(),
               leading.log())) {

@@ -19,6 +19,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -144,6 +145,7 @@ public final class DelegatedChangeRate {
     ReplicaCluster.Member leading = cluster.leader();
     MetadataService service =
         new MetadataService(
+            new SystemEnvironment(),
             new MetadataOptions("bench", "here", MetadataOptions.DEFAULT_LEASE),
             leading.replica(),
             leading.log(),

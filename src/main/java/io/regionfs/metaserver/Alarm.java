@@ -1,0 +1,42 @@
+package io.regionfs.metaserver;
+
+import io.regionfs.threads.Environment;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An event of a term that is due at most once at a time. An alarm that is not set costs nothing.
+ */
+final class Alarm {
+  private final Term term;
+  private final Runnable event;
+
+  /** Null: the alarm is not set. */
+  private Environment.@Nullable Timer timer;
+
+  private long dueAt;
+
+  Alarm(Term term, Runnable event) {
+    this.term = term;
+    this.event = event;
+  }
+
+  /** Has the event run after this time, unless it is due sooner. */
+  void setWithin(Duration delay) {
+    long at = term.now() + delay.toNanos();
+    if (timer == null || at - dueAt < 0) {
+      if (timer != null) {
+        timer.cancel();
+      }
+      dueAt = at;
+      timer = term.schedule(delay, () -> onTimer(at));
+    }
+  }
+
+  private void onTimer(long at) {
+    if (timer != null && at == dueAt) { // else it was cancelled too late
+      timer = null;
+      event.run();
+    }
+  }
+}

@@ -1,0 +1,127 @@
+package io.regionfs.metaserver;
+
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.EventLoop;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Iterator;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+
+/**
+ * The service's event loop and its clocks, for one term of one leader. Whatever the term's state
+ * waits for, a commit, a node or a timer, comes back to it as an event through this class.
+ *
+ * <p>After {@link #end} no event of the term runs, and none of its futures completes. So the parts
+ * of {@link LeaderState} need neither locks nor a way to be closed.
+ */
+final class Term implements Executor {
+  private final long number;
+  private final EventLoop loop;
+  private final Environment environment;
+  private boolean ended;
+
+  Term(long number, EventLoop loop, Environment environment) {
+    this.number = number;
+    this.loop = loop;
+    this.environment = environment;
+  }
+
+  long number() {
+    return number;
+  }
+
+  /** See {@link Environment#nanos}. It measures leases. */
+  long now() {
+    return environment.nanos();
+  }
+
+  Instant timeOfDay() {
+    return environment.timeOfDay();
+  }
+
+  RandomGenerator random() {
+    return environment.random();
+  }
+
+  /** For any thread. */
+  @Override
+  public void execute(Runnable event) {
+    loop.execute(
+        () -> {
+          if (!ended) {
+            event.run();
+          }
+        });
+  }
+
+  Environment.Timer schedule(Duration delay, Runnable event) {
+    return environment.schedule(delay, () -> execute(event));
+  }
+
+  /** Without a delay, it moves long work off the threads that bring calls and commits. */
+  CompletableFuture<Void> pause(Duration delay) {
+    CompletableFuture<Void> over = new CompletableFuture<>();
+    schedule(delay, () -> over.complete(null));
+    return over;
+  }
+
+  /** The same outcome as that of a future which another thread completes. */
+  <T> CompletableFuture<T> onLoop(CompletableFuture<T> foreign) {
+    return foreign.isDone() ? foreign : foreign.whenCompleteAsync((value, failure) -> {}, this);
+  }
+
+  /** Has another thread do work that waits. The work must not touch the term's state. */
+  <T> CompletableFuture<T> offLoop(Supplier<T> work) {
+    return CompletableFuture.supplyAsync(work, environment::execute)
+        .whenCompleteAsync((value, failure) -> {}, this);
+  }
+
+  /** Repeats a step while it yields true, each time in a new event. Fails if a step does. */
+  CompletableFuture<Void> repeat(Supplier<CompletableFuture<Boolean>> step) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    repeat(step, done);
+    return done;
+  }
+
+  private void repeat(Supplier<CompletableFuture<Boolean>> step, CompletableFuture<Void> done) {
+    var unused =
+        attempt(step)
+            .whenComplete(
+                (again, failure) -> {
+                  if (failure != null) {
+                    done.completeExceptionally(failure);
+                  } else if (again) {
+                    execute(() -> repeat(step, done));
+                  } else {
+                    done.complete(null);
+                  }
+                });
+  }
+
+  /** One after the other. */
+  <T> CompletableFuture<Void> forEach(Iterable<T> items, Function<T, CompletableFuture<?>> step) {
+    Iterator<T> left = items.iterator();
+    return repeat(
+        () ->
+            left.hasNext()
+                ? step.apply(left.next()).thenApply(done -> left.hasNext())
+                : CompletableFuture.completedFuture(false));
+  }
+
+  /** An exception of the work is the failure of its result. */
+  static <T> CompletableFuture<T> attempt(Supplier<CompletableFuture<T>> work) {
+    try {
+      return work.get();
+    } catch (RuntimeException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  void end() {
+    ended = true;
+  }
+}
