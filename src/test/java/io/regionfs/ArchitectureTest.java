@@ -218,21 +218,25 @@ class ArchitectureTest {
 
   /** The Raft engine has threads of its own, as transports and devices have. */
   @Test
-  void theServiceGetsTimeRandomnessAndThreadsFromItsEnvironment() {
+  void metadataGetsTimeRandomnessAndThreadsFromItsEnvironment() {
     Pattern direct =
         Pattern.compile(
             String.join(
                 "|",
                 "java.lang.System.(nanoTime|currentTimeMillis).*",
-                "java.time.(\\w+.now|Clock|InstantSource).*",
+                "java.time.(\\w+.now|Clock|InstantSource.system).*",
                 "java.lang.(Thread.(<init>|sleep|join)|Math.random|Object.wait).*",
                 "java.util.(Random|Timer|concurrent.(Executors|ThreadLocalRandom|\\w*PoolExecutor)).*",
-                "java.util.concurrent.(TimeUnit.(sleep|timed)|locks.LockSupport).*",
+                "java.util.concurrent.(TimeUnit.(sleep|timed)|locks.(LockSupport|ReentrantLock)).*",
+                "java.(security.SecureRandom|util.concurrent.(Semaphore|CountDownLatch)).*",
                 "java.util.concurrent.CompletableFuture.(get|join|\\w*Timeout)\\(.*",
                 "io.regionfs.threads.(DaemonThreads|SystemEnvironment).*"));
     assertThat(
             CLASSES.stream()
-                .filter(c -> c.getPackageName().matches("io.regionfs.metaserver(.state)?"))
+                .filter(
+                    c ->
+                        c.getPackageName()
+                            .matches("io.regionfs.(metaserver(.state)?|meta|delegation)"))
                 .flatMap(c -> c.getAccessesFromSelf().stream())
                 .filter(access -> direct.matcher(access.getTarget().getFullName()).matches()))
         .isEmpty();

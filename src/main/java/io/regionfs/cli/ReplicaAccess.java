@@ -13,6 +13,7 @@ import io.regionfs.meta.MetadataClientOptions;
 import io.regionfs.meta.Replicas;
 import io.regionfs.model.FsException;
 import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -87,7 +88,10 @@ final class ReplicaAccess {
     try (DarpcTransport transport = RpcTransports.over(selection, fabric.secret());
         Replicas replicas = Replicas.at(addresses, transport);
         MetadataClient metadata =
-            new MetadataClient(replicas, new MetadataClientOptions(ATTEMPT, PATIENCE))) {
+            new MetadataClient(
+                SystemEnvironment.ofProcess(),
+                replicas,
+                new MetadataClientOptions(ATTEMPT, PATIENCE))) {
       return use.with(metadata);
     } catch (FsException e) {
       throw new CommandException(String.valueOf(e.getMessage()), e);

@@ -7,6 +7,7 @@ import io.regionfs.meta.MetadataClientOptions;
 import io.regionfs.meta.Replicas;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
@@ -56,7 +57,10 @@ public record Transports(
   public MetadataClient metadata(RpcClient service) {
     return lifetimes.add(
         "metadata",
-        new MetadataClient(List.of(service), new MetadataClientOptions(ATTEMPT, timeout)));
+        new MetadataClient(
+            SystemEnvironment.ofProcess(),
+            List.of(service),
+            new MetadataClientOptions(ATTEMPT, timeout)));
   }
 
   /**
@@ -69,7 +73,8 @@ public record Transports(
   private MetadataClient metadata(
       String name, List<InetSocketAddress> addresses, MetadataClientOptions options) {
     Replicas replicas = lifetimes.add(name + " calls", Replicas.at(addresses, calls));
-    return lifetimes.add(name, new MetadataClient(replicas, options));
+    return lifetimes.add(
+        name, new MetadataClient(SystemEnvironment.ofProcess(), replicas, options));
   }
 
   /** How programs' reads and writes wait for other hosts. */

@@ -32,6 +32,7 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.darpc.DarpcTransport;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.disni.FabricSelection;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
@@ -205,7 +206,10 @@ public final class MetaDaemon implements ServingProcess {
     MetadataClient client =
         lifetimes.add(
             "page metadata",
-            new MetadataClient(service, new MetadataClientOptions(PAGE_PATIENCE, PAGE_PATIENCE)));
+            new MetadataClient(
+                SystemEnvironment.ofProcess(),
+                service,
+                new MetadataClientOptions(PAGE_PATIENCE, PAGE_PATIENCE)));
     ActivityReport report =
         lifetimes.add(
             "activity of all nodes",

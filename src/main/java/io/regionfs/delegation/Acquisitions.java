@@ -9,6 +9,7 @@ import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DelegatedPartQuery;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -40,6 +41,7 @@ final class Acquisitions {
   /** When to ask a service again whose disk is full. */
   private static final long FULL_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  private final Environment environment;
   private final Service service;
   private final int node;
   private final CommandSender sender;
@@ -50,8 +52,8 @@ final class Acquisitions {
   /** Null if no directory is being acquired. */
   private volatile @Nullable Acquisition acquisition;
 
-  /** No existing directory is asked for before this time, by System.nanoTime. */
-  private long noneBefore = System.nanoTime();
+  /** No existing directory is asked for before this time, by {@link Environment#nanos}. */
+  private long noneBefore;
 
   /** The delegated directories. */
   interface Host {
@@ -87,6 +89,8 @@ final class Acquisitions {
    * @param pause as in {@link AskingTimes}
    */
   Acquisitions(Service service, int node, CommandSender sender, Duration pause, Host host) {
+    this.environment = service.environment();
+    this.noneBefore = environment.nanos();
     this.service = service;
     this.node = node;
     this.sender = sender;
@@ -113,7 +117,7 @@ final class Acquisitions {
 
   /** This node has returned directories for a command of its own. */
   void returned(Set<Long> directories) {
-    asking.returned(directories, System.nanoTime());
+    asking.returned(directories, environment.nanos());
   }
 
   /** The directories in which an operation changes something, as far as they are known. */
@@ -132,7 +136,7 @@ final class Acquisitions {
 
   /** The directories that this node should ask for, because it is changing them. */
   Deque<Long> dueFor(Operation operation) {
-    long now = System.nanoTime();
+    long now = environment.nanos();
     Deque<Long> due = new ArrayDeque<>();
 
     for (long directory : changedBy(operation)) {
@@ -149,12 +153,12 @@ final class Acquisitions {
         && !sender.returnsUnused()
         && host.hasRoom()
         && !sender.isRefused()
-        && System.nanoTime() - noneBefore >= 0;
+        && environment.nanos() - noneBefore >= 0;
   }
 
   /** Asks for a directory. Releases the lock during the calls. */
   void acquire(long directory) {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     Acquisition mine =
         new Acquisition(directory, sender.journalId(), sender.replicated().isAvailable());
     acquisition = mine;
@@ -172,7 +176,7 @@ final class Acquisitions {
       acquisition = null;
       sender.progressed();
     }
-    long now = System.nanoTime();
+    long now = environment.nanos();
     if (failure != null) {
       failed(mine, failure);
     } else if (part == null) {
@@ -207,8 +211,8 @@ final class Acquisitions {
   private void failed(Acquisition asked, FsException failure) {
     LOG.debug("Directory {} was not acquired: {}", asked.directory, failure.getMessage());
     switch (failure.errno()) {
-      case ENOSPC -> asking.refused(asked.directory, FULL_PAUSE_NANOS, System.nanoTime());
-      case EINVAL -> noneBefore = System.nanoTime() + UNKNOWN_PAUSE_NANOS;
+      case ENOSPC -> asking.refused(asked.directory, FULL_PAUSE_NANOS, environment.nanos());
+      case EINVAL -> noneBefore = environment.nanos() + UNKNOWN_PAUSE_NANOS;
       case EINTR, ETIMEDOUT, ENOTCONN -> {
         sender.returnUnused(asked.directory);
         throw failure; // the call to the service would fail, too
@@ -222,7 +226,7 @@ final class Acquisitions {
    * could need that directory, and it would be returned at once.
    */
   boolean hasAwaited(long start) {
-    long left = ACQUIRING_NANOS - (System.nanoTime() - start);
+    long left = ACQUIRING_NANOS - (environment.nanos() - start);
     if (acquisition == null || left <= 0 || sender.isRefused()) {
       return false;
     }

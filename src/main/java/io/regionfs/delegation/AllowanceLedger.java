@@ -5,6 +5,7 @@ import io.regionfs.proto.Delegated;
 import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.HostAllowanceList;
 import io.regionfs.proto.QuotaAmount;
+import io.regionfs.threads.Environment;
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -29,6 +30,7 @@ final class AllowanceLedger {
   /** After a recall, the node asks only for what it needs during this time. */
   private static final long RECALLED_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  private final Environment environment;
   private final Map<QuotaScope, Account> accounts = new LinkedHashMap<>();
   private final ArrayDeque<Charge> charges = new ArrayDeque<>();
 
@@ -69,7 +71,7 @@ final class AllowanceLedger {
   private record Charge(long number, Account account, Amount amount) {}
 
   /** The allowance for the files of one scope. */
-  static final class Account {
+  final class Account {
     private Amount available = Amount.NONE;
 
     /** By commands that are in no batch yet. */
@@ -79,8 +81,13 @@ final class AllowanceLedger {
     private Amount needed = Amount.NONE;
 
     private int waiting;
-    private long used = System.nanoTime();
-    private long aheadFrom = System.nanoTime();
+    private long used;
+    private long aheadFrom;
+
+    private Account(long now) {
+      used = now;
+      aheadFrom = now;
+    }
 
     /** What the batch in progress says; null: nothing, or the answer must not be used. */
     private @Nullable HostAllowance stated;
@@ -117,7 +124,7 @@ final class AllowanceLedger {
     void stopWaiting(Amount amount) {
       needed = needed.minus(amount);
       waiting--;
-      used = System.nanoTime();
+      used = environment.nanos();
     }
 
     private boolean isEmpty() {
@@ -128,6 +135,10 @@ final class AllowanceLedger {
       available = Amount.NONE;
       stated = null;
     }
+  }
+
+  AllowanceLedger(Environment environment) {
+    this.environment = environment;
   }
 
   @Nullable Account find(QuotaScope scope) {
@@ -142,14 +153,14 @@ final class AllowanceLedger {
         return null;
       }
     }
-    return accounts.computeIfAbsent(scope, unused -> new Account());
+    return accounts.computeIfAbsent(scope, unused -> new Account(environment.nanos()));
   }
 
   /** The command with this number uses a part of an allowance. */
   void take(Account account, Amount amount, long number) {
     account.available = account.available.minus(amount);
     account.taken = account.taken.plus(amount);
-    account.used = System.nanoTime();
+    account.used = environment.nanos();
     charges.add(new Charge(number, account, amount));
   }
 
@@ -158,7 +169,7 @@ final class AllowanceLedger {
     Account account = accounts.get(scope);
     if (account != null) {
       account.giveUp();
-      account.aheadFrom = System.nanoTime() + RECALLED_NANOS;
+      account.aheadFrom = environment.nanos() + RECALLED_NANOS;
     }
   }
 
@@ -210,7 +221,7 @@ final class AllowanceLedger {
     if (reserved) {
       batch.setAllowances(HostAllowanceList.getDefaultInstance());
     }
-    long now = System.nanoTime();
+    long now = environment.nanos();
     accounts.forEach(
         (scope, account) -> {
           boolean inUse =

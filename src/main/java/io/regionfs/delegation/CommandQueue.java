@@ -2,6 +2,7 @@ package io.regionfs.delegation;
 
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
+import io.regionfs.threads.Environment;
 import java.util.ArrayDeque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -16,6 +17,7 @@ final class CommandQueue {
 
   private static final int BYTES_PER_DIRECTORY = 10;
 
+  private final Environment environment;
   private final ArrayDeque<Entry> entries = new ArrayDeque<>();
   private int bytes;
   private int commands;
@@ -28,12 +30,16 @@ final class CommandQueue {
 
   /**
    * @param command null: the entry returns a directory
-   * @param since when it was added, by System.nanoTime
+   * @param since when it was added, by {@link Environment#nanos}
    */
   private record Entry(@Nullable Command command, long directory, long since) {
     int bytes() {
       return command == null ? BYTES_PER_DIRECTORY : command.getSerializedSize();
     }
+  }
+
+  CommandQueue(Environment environment) {
+    this.environment = environment;
   }
 
   /** The number that the next command gets. */
@@ -44,12 +50,12 @@ final class CommandQueue {
   void add(Command command) {
     last++;
     commands++;
-    add(new Entry(command, 0, System.nanoTime()));
+    add(new Entry(command, 0, environment.nanos()));
   }
 
   void addReturned(List<Long> directories) {
     returns += directories.size();
-    directories.forEach(directory -> add(new Entry(null, directory, System.nanoTime())));
+    directories.forEach(directory -> add(new Entry(null, directory, environment.nanos())));
   }
 
   private void add(Entry entry) {
@@ -73,7 +79,7 @@ final class CommandQueue {
   /** How long the first entry has waited. */
   long waitedNanos() {
     Entry first = entries.peek();
-    return first == null ? 0 : System.nanoTime() - first.since;
+    return first == null ? 0 : environment.nanos() - first.since;
   }
 
   boolean fillsBatch() {

@@ -12,17 +12,18 @@ import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -75,33 +76,37 @@ final class CommandSender implements AutoCloseable {
     void lost();
   }
 
-  final ReentrantLock lock = new ReentrantLock();
+  final Lock lock;
 
+  private final Environment environment;
   private final Service service;
   private final int node;
   private final @Nullable Duration patience;
   private final Directories directories;
   private final CommandJournal journal;
   private final ReplicatedJournal replicated;
-  private final AllowanceLedger ledger = new AllowanceLedger();
+  private final AllowanceLedger ledger;
 
   /** Signalled when there is something to send. */
-  private final Condition work = lock.newCondition();
+  private final Condition work;
 
   /** Signalled when something was committed, returned, reserved or acquired. */
-  private final Condition progress = lock.newCondition();
+  private final Condition progress;
 
   /** Never signalled: the sender waits here before it repeats a call. */
-  private final Condition retry = lock.newCondition();
+  private final Condition retry;
 
-  private final Thread thread;
+  private final Workers thread;
+
+  /** Completes when the sender has ended. */
+  private volatile CompletableFuture<Void> sending = CompletableFuture.completedFuture(null);
 
   @GuardedBy("lock")
-  private CommandQueue queue = new CommandQueue();
+  private CommandQueue queue;
 
   /** Identifies the journal at the service. Commands count from 1 in each. */
   @GuardedBy("lock")
-  private long journalId = newJournal();
+  private long journalId;
 
   /** Inodes that the service has delegated to this node, but that the node does not use. */
   @GuardedBy("lock")
@@ -137,13 +142,13 @@ final class CommandSender implements AutoCloseable {
   private int waiting;
 
   @GuardedBy("lock")
-  private long lastCommand = System.nanoTime();
+  private long lastCommand;
 
   /** When the service last committed a batch. */
   @GuardedBy("lock")
-  private long lastCommit = System.nanoTime();
+  private long lastCommit;
 
-  /** Nobody waits longer than this, by System.nanoTime; null: there is no such limit. */
+  /** Nobody waits longer than this, by {@link Environment#nanos}; null: there is no such limit. */
   @GuardedBy("lock")
   private @Nullable Long lastWaits;
 
@@ -162,22 +167,41 @@ final class CommandSender implements AutoCloseable {
       Directories directories,
       JournalBackups backups)
       throws IOException {
+    this.environment = service.environment();
+    this.lock = environment.newLock();
+    this.work = lock.newCondition();
+    this.progress = lock.newCondition();
+    this.retry = lock.newCondition();
+    this.ledger = new AllowanceLedger(environment);
+    this.queue = new CommandQueue(environment);
+    this.journalId = newJournal();
+    this.lastCommand = environment.nanos();
+    this.lastCommit = lastCommand;
     this.service = service;
     this.node = node;
     this.patience = patience;
     this.directories = directories;
     this.journal = new CommandJournal(paths);
-    this.replicated = new ReplicatedJournal(backups, lock, NO_BACKUPS);
-    this.thread = DaemonThreads.create(this::sendAll, "delegated-commands");
+    this.replicated = new ReplicatedJournal(environment, backups, lock, NO_BACKUPS);
+    this.thread = new Workers(environment, "delegated-commands", 1);
   }
 
-  private static long newJournal() {
-    return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+  private long newJournal() {
+    return environment.random().nextLong(1, Long.MAX_VALUE);
   }
 
   /** Starts to send commands. Call this once. */
   void start() {
-    thread.start();
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    sending = ended;
+    thread.execute(
+        () -> {
+          try {
+            sendAll();
+          } finally {
+            ended.complete(null);
+          }
+        });
   }
 
   @GuardedBy("lock")
@@ -195,7 +219,7 @@ final class CommandSender implements AutoCloseable {
   /** Whether the service knows that this node is not idle, and keeps the directories for it. */
   @GuardedBy("lock")
   boolean isActive() {
-    return active && System.nanoTime() - lastCommit < TRUSTED_NANOS;
+    return active && environment.nanos() - lastCommit < TRUSTED_NANOS;
   }
 
   /** A command waits until the service knows that this node is not idle. */
@@ -267,7 +291,7 @@ final class CommandSender implements AutoCloseable {
   long add(Command command) {
     boolean first = queue.isEmpty();
     queue.add(command);
-    lastCommand = System.nanoTime();
+    lastCommand = environment.nanos();
     if (first || queue.fillsBatch()) {
       work.signal(); // otherwise the sender wakes in time by itself
     }
@@ -386,7 +410,7 @@ final class CommandSender implements AutoCloseable {
   void renewJournal() {
     try {
       journal.committed(Long.MAX_VALUE);
-      queue = new CommandQueue();
+      queue = new CommandQueue(environment);
       journalId = newJournal();
       active = false;
       replicated.journalEnded();
@@ -452,8 +476,8 @@ final class CommandSender implements AutoCloseable {
       queue.end();
       journal.committed(queue.committed());
       active = !idle;
-      lastCommit = System.nanoTime();
-      lastCommand = wakes ? System.nanoTime() : lastCommand;
+      lastCommit = environment.nanos();
+      lastCommand = wakes ? environment.nanos() : lastCommand;
       suspended = false;
       if (queue.isEmpty()) {
         directories.committed();
@@ -496,7 +520,7 @@ final class CommandSender implements AutoCloseable {
 
   @GuardedBy("lock")
   private long restedNanos() {
-    return System.nanoTime() - lastCommand;
+    return environment.nanos() - lastCommand;
   }
 
   /**
@@ -571,7 +595,7 @@ final class CommandSender implements AutoCloseable {
   private @Nullable Reply call(Operation.Builder operation) throws InterruptedException {
     Reply reply = null;
     FsException failure = null;
-    long start = System.nanoTime();
+    long start = environment.nanos();
     lock.unlock();
     try {
       reply = service.send(operation);
@@ -584,7 +608,7 @@ final class CommandSender implements AutoCloseable {
       return Reply.newBuilder().setErrno(Errno.ENOENT.code()).build();
     }
     if (reply != null && reply.hasClock()) {
-      directories.heard(Messages.nanos(reply.getClock()), System.nanoTime() - start);
+      directories.heard(Messages.nanos(reply.getClock()), environment.nanos() - start);
     }
     refused(failure);
     if (failure != null) {
@@ -618,7 +642,7 @@ final class CommandSender implements AutoCloseable {
   /** No thread waits longer than this from now on. */
   @GuardedBy("lock")
   void giveUpAfter(Duration limit) {
-    lastWaits = System.nanoTime() + limit.toNanos();
+    lastWaits = environment.nanos() + limit.toNanos();
     progress.signalAll();
   }
 
@@ -641,7 +665,7 @@ final class CommandSender implements AutoCloseable {
   /**
    * Waits until something has changed.
    *
-   * @param start when the call began, by System.nanoTime
+   * @param start when the call began, by {@link Environment#nanos}
    */
   @GuardedBy("lock")
   void await(long start) {
@@ -651,7 +675,7 @@ final class CommandSender implements AutoCloseable {
   /**
    * Waits until something has changed.
    *
-   * @param start when the call began, by System.nanoTime
+   * @param start when the call began, by {@link Environment#nanos}
    * @param mostNanos how long to wait at most
    */
   @GuardedBy("lock")
@@ -663,10 +687,10 @@ final class CommandSender implements AutoCloseable {
     if (refusal != null) {
       throw new FsException(refusal.errno(), refusal.detail(), refusal);
     }
-    long waited = System.nanoTime() - start;
+    long waited = environment.nanos() - start;
     long left = patience == null ? Long.MAX_VALUE : patience.toNanos() - waited;
     if (lastWaits != null) {
-      left = Math.min(left, lastWaits - System.nanoTime());
+      left = Math.min(left, lastWaits - environment.nanos());
     }
     if (left <= 0) {
       throw new FsException(
@@ -701,11 +725,9 @@ final class CommandSender implements AutoCloseable {
       lock.unlock();
     }
     try {
-      thread.join(TimeUnit.SECONDS.toMillis(CLOSE_SECONDS));
-      if (thread.isAlive()) {
-        thread.interrupt();
-        thread.join();
-      }
+      boolean unused = environment.await(sending, Duration.ofSeconds(CLOSE_SECONDS));
+      thread.close();
+      environment.await(thread.ended());
       journal.close();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

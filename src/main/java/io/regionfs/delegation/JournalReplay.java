@@ -72,7 +72,7 @@ public final class JournalReplay {
   private static boolean returnAll(
       Service service, NodeId node, Predicate<List<NodeId>> askBackups, long patienceNanos) {
     Delegated.Builder all = Delegated.newBuilder().setNode(node.value()).setAllReturned(true);
-    long start = System.nanoTime();
+    long start = service.environment().nanos();
     boolean asked = false;
     while (true) {
       Reply reply = send(service, all.clone().setAfterBackups(true));
@@ -85,7 +85,7 @@ public final class JournalReplay {
       if (askBackups.test(hosts)) {
         break;
       }
-      if (System.nanoTime() - start >= patienceNanos) {
+      if (service.environment().nanos() - start >= patienceNanos) {
         LOG.warn(
             "Nodes {} do not send their copy of this node's journal: going on without it", hosts);
         break;

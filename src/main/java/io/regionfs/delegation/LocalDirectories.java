@@ -25,10 +25,10 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SnapshotInode;
+import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -73,6 +73,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
 
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
+  private final Environment environment;
   private final Service service;
   private final int node;
   private final OwnRegions regions;
@@ -106,7 +107,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   private volatile boolean any;
 
   @GuardedBy("sender.lock")
-  private final ServiceClock clock = new ServiceClock(InstantSource.system(), System::nanoTime);
+  private final ServiceClock clock;
 
   /**
    * @param journal the paths of two files in a tmpfs
@@ -137,6 +138,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       Duration pause,
       HeapLimit heap)
       throws IOException {
+    this.environment = service.environment();
+    this.clock = new ServiceClock(environment::timeOfDay, environment::nanos);
     this.heap = heap;
     this.service = service;
     this.regions = regions;
@@ -146,7 +149,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     this.sender =
         new CommandSender(
             service, this.node, journal, patience, new DirectoriesOfSender(), backups);
-    this.quotas = new LocalQuotas(sender, new DirectoriesOfQuotas());
+    this.quotas = new LocalQuotas(environment, sender, new DirectoriesOfQuotas());
     this.acquisitions =
         new Acquisitions(service, this.node, sender, pause, new AcquiredDirectories());
   }
@@ -363,7 +366,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       return null;
     }
     Query query = builder.build();
-    long start = System.nanoTime();
+    long start = environment.nanos();
     sender.lock();
     try {
       while (sender.isSuspended()) {
@@ -393,7 +396,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     if (!any && !acquisitions.isInProgress() && acquisitions.changedBy(operation).isEmpty()) {
       return null;
     }
-    long start = System.nanoTime();
+    long start = environment.nanos();
     sender.lock();
     try {
       Deque<Long> due =
@@ -582,7 +585,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
         // Otherwise a command that removes the inode, or its return, is on its way.
       }
       if (holdsAny && forOthers && inodes.size() == 1) {
-        held.addAll(walks.alsoNeeded(names, inodes.get(0), System.nanoTime()));
+        held.addAll(walks.alsoNeeded(names, inodes.get(0), environment.nanos()));
       }
       if (holdsAny) {
         var unused = giveBack(held);
@@ -618,7 +621,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     do {
       directories = withAncestors(wanted);
       left = names.leavingWith(directories);
-    } while (hasOpenedForReaders(left, System.nanoTime()));
+    } while (hasOpenedForReaders(left, environment.nanos()));
     List<Long> returned = new ArrayList<>(directories);
     returned.addAll(names.nameless());
     names.remove(left);
@@ -658,7 +661,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     if (!any) {
       return;
     }
-    long start = System.nanoTime();
+    long start = environment.nanos();
     sender.lock();
     try {
       while (sender.isSuspended()) {
@@ -681,7 +684,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     if (!any) {
       return;
     }
-    long start = System.nanoTime();
+    long start = environment.nanos();
     sender.lock();
     try {
       sender.awaitAll(start);

@@ -13,6 +13,7 @@ import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SetAttributes;
+import io.regionfs.threads.Environment;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -37,6 +38,7 @@ final class LocalQuotas implements DelegatedQuotas {
 
   private static final Amount ONE_INODE = new Amount(1, 0);
 
+  private final Environment environment;
   private final CommandSender sender;
   private final AllowanceLedger ledger;
   private final Host host;
@@ -54,7 +56,8 @@ final class LocalQuotas implements DelegatedQuotas {
     void run(Operation operation, long start);
   }
 
-  LocalQuotas(CommandSender sender, Host host) {
+  LocalQuotas(Environment environment, CommandSender sender, Host host) {
+    this.environment = environment;
     this.sender = sender;
     this.ledger = sender.ledger();
     this.host = host;
@@ -168,7 +171,7 @@ final class LocalQuotas implements DelegatedQuotas {
   }
 
   private @Nullable Allowance decide(RequestAllowance request) {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     Runnable await = () -> awaitBriefly(start);
     Amount more = new Amount(0, request.getLeast() - request.getHeld());
     boolean small = more.bytes() == 0 || request.getLeast() <= SMALL_FILE_BYTES;
@@ -204,7 +207,7 @@ final class LocalQuotas implements DelegatedQuotas {
   }
 
   private void awaitBriefly(long start) {
-    long left = TIMEOUT_NANOS - (System.nanoTime() - start);
+    long left = TIMEOUT_NANOS - (environment.nanos() - start);
     if (left <= 0) {
       throw new FsException(
           Errno.ETIMEDOUT, "the metadata service has not committed this node's commands");
@@ -214,7 +217,7 @@ final class LocalQuotas implements DelegatedQuotas {
 
   @Override
   public void returnAllowances(List<HostAllowance> allowances) {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     Runnable await = () -> awaitBriefly(start);
     sender.lock();
     try {

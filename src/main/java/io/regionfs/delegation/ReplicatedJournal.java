@@ -14,6 +14,7 @@ import io.regionfs.proto.JournalBackupHosts;
 import io.regionfs.proto.LayoutRecord;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.Lock;
@@ -36,6 +37,7 @@ import org.jspecify.annotations.Nullable;
  * <p>All methods need the lock of the {@link CommandSender}.
  */
 final class ReplicatedJournal {
+  private final Environment environment;
   private final JournalBackups backups;
   private final Lock lock;
   private final long pauseNanos;
@@ -55,13 +57,15 @@ final class ReplicatedJournal {
 
   private boolean opening;
 
-  /** No session is opened before this time, by System.nanoTime. */
-  private long pausedUntil = System.nanoTime();
+  /** No session is opened before this time, by {@link Environment#nanos}. */
+  private long pausedUntil;
 
   /**
    * @param pause how long the node does without backups when it has got none
    */
-  ReplicatedJournal(JournalBackups backups, Lock lock, Duration pause) {
+  ReplicatedJournal(Environment environment, JournalBackups backups, Lock lock, Duration pause) {
+    this.environment = environment;
+    this.pausedUntil = environment.nanos();
     this.backups = backups;
     this.lock = lock;
     this.pauseNanos = pause.toNanos();
@@ -69,7 +73,7 @@ final class ReplicatedJournal {
 
   /** Whether it is worth a try to get backups. */
   boolean isAvailable() {
-    return !backups.equals(JournalBackups.NONE) && System.nanoTime() - pausedUntil >= 0;
+    return !backups.equals(JournalBackups.NONE) && environment.nanos() - pausedUntil >= 0;
   }
 
   /** Whether commands that need so many backups can be applied now. */
@@ -114,7 +118,7 @@ final class ReplicatedJournal {
   }
 
   private void pause() {
-    pausedUntil = System.nanoTime() + pauseNanos;
+    pausedUntil = environment.nanos() + pauseNanos;
   }
 
   private void end(boolean needless) {

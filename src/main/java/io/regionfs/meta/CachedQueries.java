@@ -17,6 +17,7 @@ import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -33,16 +34,19 @@ final class CachedQueries {
   private final NodeCache cache;
   private final Function<Query.Builder, Reply> service;
   private final Predicate<InodeId> isDelegated;
-  private final ListingsAhead ahead =
-      new ListingsAhead(
-          this::isLeasedAndUnlisted, directory -> fetch(directory, 0), System::nanoTime);
+  private final ListingsAhead ahead;
 
   /**
    * @param service answers a question that is not cached; the reply may be a refusal
    * @param isDelegated whether an inode is in a directory that is delegated to this node
    */
   CachedQueries(
-      NodeCache cache, Function<Query.Builder, Reply> service, Predicate<InodeId> isDelegated) {
+      Environment environment,
+      NodeCache cache,
+      Function<Query.Builder, Reply> service,
+      Predicate<InodeId> isDelegated) {
+    this.ahead =
+        new ListingsAhead(environment, this::isLeasedAndUnlisted, directory -> fetch(directory, 0));
     this.cache = cache;
     this.service = service;
     this.isDelegated = isDelegated;

@@ -1,20 +1,19 @@
 package io.regionfs.meta;
 
-import java.security.SecureRandom;
+import io.regionfs.threads.Environment;
 
 /**
  * The identity of a client at the service: a random id and the numbers of its commands. When the
  * service has ended a session, its id is never used again. So no command can be carried out twice.
  */
 final class ClientSession {
-  private static final SecureRandom RANDOM = new SecureRandom();
+  private final long id;
+  private final CommandNumbers sequences;
 
-  private final long id = randomId();
-  private final CommandNumbers sequences = new CommandNumbers();
-
-  private static long randomId() {
-    long id = RANDOM.nextLong();
-    return id == 0 ? 1 : id; // 0 is the service itself
+  ClientSession(Environment environment) {
+    long random = environment.random().nextLong();
+    this.id = random == 0 ? 1 : random; // 0 is the service itself
+    this.sequences = new CommandNumbers(environment);
   }
 
   long id() {

@@ -1,7 +1,10 @@
 package io.regionfs.meta;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.threads.Environment;
 import java.util.BitSet;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Gives the commands of a client their sequence numbers. The service keeps only a client's latest
@@ -11,6 +14,8 @@ import java.util.BitSet;
 final class CommandNumbers {
   /** Must not exceed the number of replies that the service keeps for a client. */
   static final int WINDOW = 1024;
+
+  private final Environment environment;
 
   /** Which commands after {@link #acknowledged} have ended. Bit 0 is the first of them. */
   @GuardedBy("this")
@@ -22,12 +27,27 @@ final class CommandNumbers {
   @GuardedBy("this")
   private long last;
 
+  /** Completes when the window moves. Null: nobody waits for that. */
+  @GuardedBy("this")
+  private @Nullable CompletableFuture<Void> moved;
+
+  CommandNumbers(Environment environment) {
+    this.environment = environment;
+  }
+
   /** The next number; waits while too many are under way. Must be followed by {@link #end}. */
-  synchronized long begin() throws InterruptedException {
-    while (last - acknowledged >= WINDOW) {
-      wait();
+  long begin() throws InterruptedException {
+    while (true) {
+      CompletableFuture<Void> room;
+      synchronized (this) {
+        if (last - acknowledged < WINDOW) {
+          return ++last;
+        }
+        moved = moved != null ? moved : new CompletableFuture<>();
+        room = moved;
+      }
+      environment.await(room);
     }
-    return ++last;
   }
 
   /** Ends a command. The client never asks for its reply again. */
@@ -37,7 +57,10 @@ final class CommandNumbers {
     if (done > 0) {
       ended = ended.get(done, WINDOW);
       acknowledged += done;
-      notifyAll();
+      if (moved != null) {
+        moved.complete(null);
+        moved = null;
+      }
     }
   }
 

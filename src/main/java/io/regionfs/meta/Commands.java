@@ -9,6 +9,8 @@ import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +24,7 @@ final class Commands {
   private static final long REJOIN_PAUSE_MILLIS = 100;
   private static final int MOST_QUOTA_ATTEMPTS = 100;
 
+  private final Environment environment;
   private final LeaderCalls calls;
   private final NodeCache cache;
   private final LeasedOpens leasedOpens;
@@ -35,7 +38,8 @@ final class Commands {
     Operation.Builder of(NodeId node);
   }
 
-  Commands(LeaderCalls calls, NodeCache cache, LeasedOpens leasedOpens) {
+  Commands(Environment environment, LeaderCalls calls, NodeCache cache, LeasedOpens leasedOpens) {
+    this.environment = environment;
     this.leasedOpens = leasedOpens;
     this.calls = calls;
     this.cache = cache;
@@ -169,16 +173,16 @@ final class Commands {
       if (self.equals(NodeId.NONE)) {
         throw new FsException(Errno.ENOTCONN, "not a member of a cluster");
       }
-      long memberUntil = System.nanoTime() + cache.leasedNanos();
+      long memberUntil = environment.nanos() + cache.leasedNanos();
       try {
         return send(operation.of(self), touched);
       } catch (FsException e) {
-        if (e.errno() != Errno.ESTALE || closed || memberUntil - System.nanoTime() > 0) {
+        if (e.errno() != Errno.ESTALE || closed || memberUntil - environment.nanos() > 0) {
           throw e;
         }
       }
       try {
-        Thread.sleep(REJOIN_PAUSE_MILLIS);
+        environment.sleep(Duration.ofMillis(REJOIN_PAUSE_MILLIS));
       } catch (InterruptedException e) {
         throw new FsException(Errno.EINTR, "interrupted while joining the cluster again", e);
       }

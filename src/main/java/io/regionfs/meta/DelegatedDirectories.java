@@ -7,6 +7,7 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SnapshotInode;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -63,6 +64,9 @@ public interface DelegatedDirectories {
 
   /** What the delegated directories need of the node's metadata client. */
   interface Service {
+    /** That of the client. */
+    Environment environment();
+
     /** Sends an operation, and repeats it until the service answers. */
     Reply send(Operation.Builder operation);
 

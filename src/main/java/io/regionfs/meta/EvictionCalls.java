@@ -12,6 +12,7 @@ import io.regionfs.proto.RenewReply;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Room;
 import io.regionfs.proto.RoomNeed;
+import io.regionfs.threads.Environment;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -30,7 +31,7 @@ public final class EvictionCalls {
   private static final int MOST_LOST_AT_ONCE = 50_000;
 
   private final Function<Operation.Builder, Reply> service;
-  private final RecentOpens opens = new RecentOpens();
+  private final RecentOpens opens;
 
   /** The directories and files that replies have marked as evictable, the oldest first. */
   @GuardedBy("itself")
@@ -42,7 +43,8 @@ public final class EvictionCalls {
   /**
    * @param service sends an operation, and throws a refusal
    */
-  public EvictionCalls(Function<Operation.Builder, Reply> service) {
+  public EvictionCalls(Environment environment, Function<Operation.Builder, Reply> service) {
+    this.opens = new RecentOpens(environment);
     this.service = service;
   }
 

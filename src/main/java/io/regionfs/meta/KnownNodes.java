@@ -1,6 +1,7 @@
 package io.regionfs.meta;
 
 import io.regionfs.model.NodeId;
+import io.regionfs.threads.Environment;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 final class KnownNodes {
   private static final long NO_VERSION = -1;
 
+  private final Environment environment;
   private final Supplier<@Nullable List<ClusterNode>> tryToList;
   private final Supplier<List<ClusterNode>> list;
   private volatile @Nullable Listing listing;
@@ -27,7 +29,11 @@ final class KnownNodes {
    * @param tryToList asks the service once, with a short deadline; null if it does not answer
    * @param list asks the service until it answers
    */
-  KnownNodes(Supplier<@Nullable List<ClusterNode>> tryToList, Supplier<List<ClusterNode>> list) {
+  KnownNodes(
+      Environment environment,
+      Supplier<@Nullable List<ClusterNode>> tryToList,
+      Supplier<List<ClusterNode>> list) {
+    this.environment = environment;
     this.tryToList = tryToList;
     this.list = list;
   }
@@ -77,14 +83,14 @@ final class KnownNodes {
 
   private boolean isStale(Listing known) {
     return known.version != version
-        || System.nanoTime() - known.heardNanos > Metadata.RECENT_NODES.toNanos();
+        || environment.nanos() - known.heardNanos > Metadata.RECENT_NODES.toNanos();
   }
 
   private Listing heard(List<ClusterNode> nodes, long version) {
     Map<NodeId, ClusterNode> byId =
         nodes.stream().collect(Collectors.toUnmodifiableMap(ClusterNode::id, Function.identity()));
     List<ClusterNode> living = byId.values().stream().filter(ClusterNode::alive).toList();
-    Listing fresh = new Listing(byId, living, version, System.nanoTime());
+    Listing fresh = new Listing(byId, living, version, environment.nanos());
     listing = fresh;
     return fresh;
   }

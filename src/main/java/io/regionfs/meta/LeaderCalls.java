@@ -14,11 +14,10 @@ import io.regionfs.proto.Sender;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcException.Outcome;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -33,11 +32,12 @@ final class LeaderCalls implements AutoCloseable {
   private static final int FIRST_PAUSE_MILLIS = 10;
   private static final int LONGEST_PAUSE_MILLIS = 200;
 
+  private final Environment environment;
   private final MetadataClientOptions options;
   private final LeaderSearch search;
 
   /** Held by the thread that opens a session, until the service has answered. */
-  private final ReentrantLock opening = new ReentrantLock();
+  private final java.util.concurrent.locks.Lock opening;
 
   /** Null if no session is open. */
   private volatile @Nullable ClientSession session;
@@ -46,7 +46,7 @@ final class LeaderCalls implements AutoCloseable {
   private volatile Sender sender = Sender.getDefaultInstance();
   private volatile boolean closed;
 
-  /** No call is repeated after this time (System.nanoTime); null: there is no limit. */
+  /** No call is repeated after this time ({@link Environment#nanos}); null: there is no limit. */
   private volatile @Nullable Long lastAttempts;
 
   /**
@@ -55,9 +55,11 @@ final class LeaderCalls implements AutoCloseable {
    */
   private volatile boolean givenUp;
 
-  LeaderCalls(Replicas replicas, MetadataClientOptions options) {
+  LeaderCalls(Environment environment, Replicas replicas, MetadataClientOptions options) {
+    this.environment = environment;
+    this.opening = environment.newLock();
     this.options = options;
-    this.search = new LeaderSearch(replicas);
+    this.search = new LeaderSearch(environment, replicas);
   }
 
   /** Whether one of the attempts of a command may have been carried out. */
@@ -88,7 +90,7 @@ final class LeaderCalls implements AutoCloseable {
    * with ETIMEDOUT.
    */
   void giveUpAfter(Duration limit) {
-    lastAttempts = System.nanoTime() + limit.toNanos();
+    lastAttempts = environment.nanos() + limit.toNanos();
   }
 
   /**
@@ -220,7 +222,7 @@ final class LeaderCalls implements AutoCloseable {
     try {
       open = session;
       if (open == null) {
-        open = new ClientSession();
+        open = new ClientSession(environment);
         OpenSession message = OpenSession.newBuilder().setClusterId(clusterId).build();
         Operation operation = Operation.newBuilder().setOpenSession(message).build();
         checked(send(open, Request.newBuilder().setOperation(operation), new Fate()));
@@ -260,18 +262,18 @@ final class LeaderCalls implements AutoCloseable {
 
   /** Repeats a call for this time; null if no leader answered within it. */
   @Nullable Reply tryFor(Request.Builder request, Duration within) {
-    long end = System.nanoTime() + within.toNanos();
+    long end = environment.nanos() + within.toNanos();
     try {
       Request call = asked(request);
       for (int failures = 0; !closed; failures++) {
         Target asked = search.target();
-        Duration left = Duration.ofNanos(Math.max(1, end - System.nanoTime()));
+        Duration left = Duration.ofNanos(Math.max(1, end - environment.nanos()));
         Reply reply = attempt(asked, call, left, new Fate());
         if (reply != null && isAnswer(reply)) {
           return checked(reply);
         }
         findAnother(asked, reply);
-        if (System.nanoTime() - end >= 0) {
+        if (environment.nanos() - end >= 0) {
           break;
         }
         pause(failures);
@@ -283,7 +285,7 @@ final class LeaderCalls implements AutoCloseable {
   }
 
   private Reply repeat(Request request, Fate fate) throws InterruptedException {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     long followed = 0;
     int failures = 0;
     while (true) {
@@ -312,9 +314,9 @@ final class LeaderCalls implements AutoCloseable {
 
   private void checkPatience(long start) {
     Duration limit = options.giveUpAfter();
-    Duration waited = Duration.ofNanos(System.nanoTime() - start);
+    Duration waited = Duration.ofNanos(environment.nanos() - start);
     Long last = lastAttempts;
-    if (last != null && System.nanoTime() - last >= 0) {
+    if (last != null && environment.nanos() - last >= 0) {
       givenUp = true;
     }
     if (givenUp || (limit != null && waited.compareTo(limit) >= 0)) {
@@ -322,8 +324,8 @@ final class LeaderCalls implements AutoCloseable {
     }
   }
 
-  private static FsException silent(long start) {
-    long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - start);
+  private FsException silent(long start) {
+    long seconds = TimeUnit.NANOSECONDS.toSeconds(environment.nanos() - start);
     return new FsException(
         Errno.ETIMEDOUT, "the metadata service did not answer for " + seconds + " s");
   }
@@ -334,7 +336,7 @@ final class LeaderCalls implements AutoCloseable {
     if (Thread.interrupted()) {
       throw new InterruptedException("interrupted before the request was sent");
     }
-    long start = System.nanoTime();
+    long start = environment.nanos();
     RpcClient client = asked.replica().client();
     try {
       Reply reply = client.call(request, within, () -> search.isDeposed(asked, start));
@@ -370,10 +372,10 @@ final class LeaderCalls implements AutoCloseable {
   }
 
   /** With jitter, so that the clients of many nodes do not call at the same moment. */
-  private static void pause(int failures) throws InterruptedException {
+  private void pause(int failures) throws InterruptedException {
     int longest = FIRST_PAUSE_MILLIS << Math.min(failures, Integer.SIZE / 4);
     int millis = Math.min(longest, LONGEST_PAUSE_MILLIS);
-    Thread.sleep(ThreadLocalRandom.current().nextInt(millis / 2, millis + 1));
+    environment.sleep(Duration.ofMillis(environment.random().nextInt(millis / 2, millis + 1)));
   }
 
   private static FsException interrupted(InterruptedException e) {

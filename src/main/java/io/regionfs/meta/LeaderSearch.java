@@ -10,12 +10,10 @@ import io.regionfs.proto.ReplicaAddress;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcException;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -26,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * one replica after the other. A leader that was stopped or cut off cannot say so. So when a
  * replica keeps a caller waiting, the other replicas are asked who leads.
  *
- * <p>Safe for use by many threads. Its own threads end when there is nothing to ask.
+ * <p>Safe for use by many threads.
  */
 final class LeaderSearch implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeaderSearch.class);
@@ -35,23 +33,16 @@ final class LeaderSearch implements AutoCloseable {
   static final Duration SUSPICION = Duration.ofMillis(500);
 
   private static final Duration QUESTION_DEADLINE = Duration.ofSeconds(1);
-  private static final int MOST_QUESTIONS = 16;
   private static final Request WHO_LEADS =
       Request.newBuilder()
           .setVersion(MetadataProtocol.VERSION)
           .setAdministration(Administration.newBuilder().setStatus(Ping.getDefaultInstance()))
           .build();
 
+  private final Environment environment;
   private final Replicas replicas;
-  private final AtomicLong lastRound = new AtomicLong(System.nanoTime() - SUSPICION.toNanos());
-  private final ThreadPoolExecutor questions =
-      new ThreadPoolExecutor(
-          0,
-          MOST_QUESTIONS,
-          5,
-          TimeUnit.SECONDS,
-          new SynchronousQueue<>(),
-          DaemonThreads.named("metadata-leader-search"));
+  private final AtomicLong lastRound;
+  private final Workers questions;
 
   /** Written only under the monitor of this object. */
   private volatile Target target;
@@ -76,7 +67,10 @@ final class LeaderSearch implements AutoCloseable {
    */
   record Target(long term, Replica replica, boolean named) {}
 
-  LeaderSearch(Replicas replicas) {
+  LeaderSearch(Environment environment, Replicas replicas) {
+    this.environment = environment;
+    this.lastRound = new AtomicLong(environment.nanos() - SUSPICION.toNanos());
+    this.questions = new Workers(environment, "metadata-leader-search", Integer.MAX_VALUE);
     this.replicas = replicas;
     this.target = new Target(0, replicas.first(), false);
   }
@@ -140,7 +134,7 @@ final class LeaderSearch implements AutoCloseable {
    * term, or in the same term if this replica was only tried in its turn. If the caller has waited
    * for {@link #SUSPICION}, this also asks the other replicas who leads, at most once in that time.
    *
-   * @param sinceNanos when the caller began to wait, by System.nanoTime
+   * @param sinceNanos when the caller began to wait, by {@link Environment#nanos}
    */
   boolean isDeposed(Target asked, long sinceNanos) {
     Target now = target;
@@ -148,7 +142,7 @@ final class LeaderSearch implements AutoCloseable {
     if (later && now.replica != asked.replica) {
       return true;
     }
-    long time = System.nanoTime();
+    long time = environment.nanos();
     if (replicas.size() > 1 && time - sinceNanos >= SUSPICION.toNanos()) {
       long last = lastRound.get();
       if (time - last >= SUSPICION.toNanos() && lastRound.compareAndSet(last, time)) {
@@ -162,7 +156,7 @@ final class LeaderSearch implements AutoCloseable {
     try {
       questions.execute(() -> ask(replica));
     } catch (RejectedExecutionException e) {
-      LOG.debug("Too many questions are under way, or the client is closed", e);
+      LOG.debug("The client is closed", e);
     }
   }
 
@@ -197,6 +191,6 @@ final class LeaderSearch implements AutoCloseable {
 
   @Override
   public void close() {
-    questions.shutdownNow();
+    questions.close();
   }
 }

@@ -6,15 +6,15 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -37,9 +37,11 @@ final class ListingsAhead {
   private static final int MOST_WAITING = 256;
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
+  private record Fetch(InodeId directory, CompletableFuture<Void> done) {}
+
   private final Predicate<InodeId> isWorthFetching;
   private final Consumer<InodeId> fetch;
-  private final LongSupplier clock;
+  private final Environment environment;
 
   /** Subdirectories that nobody has listed yet, the deepest first. */
   @GuardedBy("this")
@@ -50,7 +52,7 @@ final class ListingsAhead {
   private final Set<InodeId> unused = new HashSet<>();
 
   @GuardedBy("this")
-  private @Nullable InodeId fetching;
+  private @Nullable Fetch fetching;
 
   @GuardedBy("this")
   private int steps;
@@ -64,17 +66,28 @@ final class ListingsAhead {
   /**
    * @param isWorthFetching whether a directory's listing is not cached but could be; must not wait
    * @param fetch brings the first page of a directory into the cache
-   * @param clock as {@link System#nanoTime}
    */
-  ListingsAhead(Predicate<InodeId> isWorthFetching, Consumer<InodeId> fetch, LongSupplier clock) {
-    this.clock = clock;
+  ListingsAhead(
+      Environment environment, Predicate<InodeId> isWorthFetching, Consumer<InodeId> fetch) {
+    this.environment = environment;
     this.isWorthFetching = isWorthFetching;
     this.fetch = fetch;
   }
 
   /** A program opens the directory. Waits if its listing is on the way. */
-  synchronized void opening(InodeId directory) {
-    if (clock.getAsLong() - lastListing > PAUSE.toNanos()) {
+  void opening(InodeId directory) {
+    Fetch underWay = onOpened(directory);
+    try {
+      if (underWay != null && underWay.directory.equals(directory)) {
+        environment.await(underWay.done); // as long as a query takes, which has a deadline
+      }
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while a directory was being listed", e);
+    }
+  }
+
+  private synchronized @Nullable Fetch onOpened(InodeId directory) {
+    if (environment.nanos() - lastListing > PAUSE.toNanos()) {
       waiting.clear();
       unused.clear();
       steps = 0;
@@ -82,13 +95,7 @@ final class ListingsAhead {
     if (unused.remove(directory) || waiting.remove(directory)) {
       steps = Math.min(LEAST_STEPS, steps + 1);
     }
-    try {
-      while (directory.equals(fetching)) {
-        wait(); // as long as a query takes, which has a deadline
-      }
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted while a directory was being listed", e);
-    }
+    return fetching;
   }
 
   /** A program has got this page. */
@@ -101,21 +108,19 @@ final class ListingsAhead {
             .limit(MOST_WAITING)
             .toList();
     synchronized (this) {
-      lastListing = clock.getAsLong();
+      lastListing = environment.nanos();
       for (int i = below.size() - 1; i >= 0; i--) {
         waiting.addFirst(below.get(i));
       }
       while (waiting.size() > MOST_WAITING) {
         waiting.removeLast();
       }
-      if (hasWork()) {
-        if (!running) {
-          DaemonThreads.start(this::run, "regionfs-listing");
-          running = true;
-        }
-        notifyAll();
+      if (running || !hasWork()) {
+        return;
       }
+      running = true;
     }
+    environment.execute(this::run);
   }
 
   @GuardedBy("this")
@@ -135,23 +140,19 @@ final class ListingsAhead {
     }
   }
 
-  /** Null if there was no work for a while: the thread has to end. */
+  /** Null if there is no work. */
   private synchronized @Nullable InodeId next() {
-    fetching = null;
-    notifyAll();
-    try {
-      long end = System.nanoTime() + PAUSE.toNanos();
-      while (!hasWork() && end - System.nanoTime() > 0) {
-        wait(PAUSE.toMillis());
-      }
-    } catch (InterruptedException e) {
-      waiting.clear();
+    if (fetching != null) {
+      fetching.done.complete(null);
+      fetching = null;
     }
     running = hasWork();
-    if (running) {
-      fetching = waiting.removeFirst();
-      unused.add(fetching);
+    if (!running) {
+      return null;
     }
-    return fetching;
+    InodeId directory = waiting.removeFirst();
+    fetching = new Fetch(directory, new CompletableFuture<>());
+    unused.add(directory);
+    return directory;
   }
 }

@@ -11,18 +11,14 @@ import io.regionfs.proto.LockReply;
 import io.regionfs.proto.LockState;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,33 +41,33 @@ final class LockCalls implements AutoCloseable {
   private static final long CANCEL_MILLIS = 2_000;
   private static final long RETRY_MILLIS = 1_000;
 
+  private final Environment environment;
   private final Commands commands;
   private final AtomicLong requests = new AtomicLong();
 
   /**
-   * By the number of the request. Released when the leader says that the request has been granted.
+   * By the number of the request. Completes when the leader says that the request has been granted.
    */
-  private final Map<Long, Semaphore> hints = new ConcurrentHashMap<>();
+  private final Map<Long, CompletableFuture<Void>> hints = new ConcurrentHashMap<>();
 
   private final Map<Holder, CompletableFuture<?>> unsettled = new ConcurrentHashMap<>();
 
-  private final ExecutorService afterwards =
-      Executors.newCachedThreadPool(DaemonThreads.named("metadata-locks"));
+  private final Workers afterwards;
 
   private record Holder(InodeId inode, long owner, boolean flock) {}
 
-  LockCalls(Commands commands) {
+  LockCalls(Environment environment, Commands commands) {
+    this.environment = environment;
+    this.afterwards = new Workers(environment, "metadata-locks", Integer.MAX_VALUE);
     this.commands = commands;
   }
 
   /** See {@link Metadata#lock}. */
   void lock(InodeId inode, Lock lock, boolean wait, boolean held) {
     long request = wait ? requests.incrementAndGet() : 0;
-    Semaphore hint = new Semaphore(0);
-    hints.put(request, hint);
     try {
       awaitSettled(new Holder(inode, lock.owner(), lock.flock()));
-      lock(inode, lock, request, hint);
+      lock(inode, lock, request);
     } catch (InterruptedException e) {
       abandon(inode, lock, request, held, interrupted(e));
     } catch (FsException e) {
@@ -80,22 +76,30 @@ final class LockCalls implements AutoCloseable {
       }
       abandon(inode, lock, request, held, e);
     } finally {
-      hints.remove(request, hint);
+      hints.remove(request);
     }
   }
 
-  private void lock(InodeId inode, Lock lock, long request, Semaphore hint)
-      throws InterruptedException {
+  private void lock(InodeId inode, Lock lock, long request) throws InterruptedException {
     long pause = FIRST_PAUSE_MILLIS;
+    CompletableFuture<Void> hint = expectHint(request);
     LockState state = ask(inode, lock, request);
     while (state == LockState.LOCK_STATE_WAITING) {
-      boolean told = hint.tryAcquire(pause, TimeUnit.MILLISECONDS);
+      boolean told = environment.await(hint, Duration.ofMillis(pause));
       pause = told ? pause : Math.min(2 * pause, LONGEST_PAUSE_MILLIS);
+      hint = expectHint(request);
       state = askAgain(inode, lock, request);
     }
     if (state != LockState.LOCK_STATE_GRANTED) {
       throw new FsException(Errno.EAGAIN, "another's lock stands against it");
     }
+  }
+
+  /** Before each question: the hint may overtake the answer. */
+  private CompletableFuture<Void> expectHint(long request) {
+    CompletableFuture<Void> hint = new CompletableFuture<>();
+    hints.put(request, hint);
+    return hint;
   }
 
   private LockState ask(InodeId inode, Lock lock, long request) {
@@ -175,17 +179,19 @@ final class LockCalls implements AutoCloseable {
         new Holder(inode, lock.owner(), lock.flock()),
         () -> {
           granted.complete(isGranted(cancel));
-          if (granted.join() && !taken.join() && !held) {
+          environment.await(taken);
+          if (granted.getNow(false) && !taken.getNow(false) && !held) {
             sendUntilDone(unlocking(inode, lock));
           }
         });
     try {
-      taken.complete(granted.get(CANCEL_MILLIS, TimeUnit.MILLISECONDS));
-    } catch (InterruptedException | TimeoutException | ExecutionException e) {
+      boolean answered = environment.await(granted, Duration.ofMillis(CANCEL_MILLIS));
+      taken.complete(answered && granted.getNow(false));
+    } catch (InterruptedException e) {
       failure.addSuppressed(e);
       taken.complete(false);
     }
-    if (!taken.join()) {
+    if (!taken.getNow(false)) {
       throw failure;
     }
   }
@@ -247,15 +253,15 @@ final class LockCalls implements AutoCloseable {
   private void awaitSettled(Holder holder) throws InterruptedException {
     CompletableFuture<?> before = unsettled.get(holder);
     if (before != null) {
-      try {
-        before.get();
-      } catch (ExecutionException e) {
-        LOG.debug("Locks of inode {} end with the lease", holder.inode, e);
-      }
+      environment.await(before);
     }
   }
 
-  private void settleLater(Holder holder, Runnable task) {
+  private interface Task {
+    void run() throws InterruptedException;
+  }
+
+  private void settleLater(Holder holder, Task task) {
     CompletableFuture<?> settled = new CompletableFuture<>();
     CompletableFuture<?> before = unsettled.put(holder, settled);
     try {
@@ -263,9 +269,11 @@ final class LockCalls implements AutoCloseable {
           () -> {
             try {
               if (before != null) {
-                before.join();
+                environment.await(before);
               }
               task.run();
+            } catch (InterruptedException e) {
+              Thread.currentThread().interrupt(); // closed: the locks end with the membership
             } finally {
               settled.complete(null);
               unsettled.remove(holder, settled);
@@ -280,7 +288,7 @@ final class LockCalls implements AutoCloseable {
   /** Null if the service refused the operation, or if this object was closed. */
   private @Nullable Reply sendUntilDone(Operation.Builder operation) {
     try {
-      while (!afterwards.isShutdown()) {
+      while (!afterwards.isClosed()) {
         try {
           return commands.send(operation);
         } catch (FsException e) {
@@ -288,7 +296,7 @@ final class LockCalls implements AutoCloseable {
             return null;
           }
         }
-        Thread.sleep(RETRY_MILLIS);
+        environment.sleep(Duration.ofMillis(RETRY_MILLIS));
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // closed: the membership ends, and with it all locks
@@ -299,9 +307,9 @@ final class LockCalls implements AutoCloseable {
   /** Wakes the requests that have got their locks, as the leader says. */
   void granted(List<FileLock> granted) {
     for (FileLock lock : granted) {
-      Semaphore hint = hints.get(lock.getRequest());
+      CompletableFuture<Void> hint = hints.get(lock.getRequest());
       if (hint != null) {
-        hint.release();
+        hint.complete(null);
       }
     }
   }
@@ -313,6 +321,6 @@ final class LockCalls implements AutoCloseable {
   /** Stops the background calls. Locks that are not released yet end with the node's membership. */
   @Override
   public void close() {
-    afterwards.shutdownNow();
+    afterwards.close();
   }
 }

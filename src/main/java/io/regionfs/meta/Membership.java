@@ -18,16 +18,14 @@ import io.regionfs.proto.Resumed;
 import io.regionfs.proto.Resumption;
 import io.regionfs.proto.Sender;
 import io.regionfs.rpc.ClusterMember;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
 import java.net.InetSocketAddress;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -60,20 +58,21 @@ public final class Membership implements AutoCloseable {
   private static final long ADMISSION_PAUSE_MILLIS = 100;
 
   /** Tells this process from others with the same key. Never 0. */
-  private final long incarnation = new SecureRandom().nextLong() | 1;
+  private final long incarnation;
 
+  private final Environment environment;
   private final MetadataClient metadata;
   private final Identity identity;
   private final JoinReply joined;
-  private final ScheduledExecutorService renewals =
-      Executors.newSingleThreadScheduledExecutor(named("membership"));
+  private final Workers renewals;
 
   /** A thread of their own, because callbacks may take long and renewals must not wait for them. */
-  private final ExecutorService callbacks =
-      Executors.newSingleThreadExecutor(named("membership-callbacks"));
+  private final Workers callbacks;
 
-  /** {@link System#nanoTime} just before the last renewal was sent that the service has granted. */
-  private volatile long renewedAt = System.nanoTime();
+  /**
+   * {@link Environment#nanos} just before the last renewal was sent that the service has granted.
+   */
+  private volatile long renewedAt;
 
   private final AtomicBoolean dropping = new AtomicBoolean();
 
@@ -168,6 +167,11 @@ public final class Membership implements AutoCloseable {
   }
 
   private Membership(MetadataClient metadata, Identity identity, @Nullable Resumption resumption) {
+    this.environment = metadata.environment();
+    this.incarnation = environment.random().nextLong() | 1;
+    this.renewals = new Workers(environment, "membership", 1);
+    this.callbacks = new Workers(environment, "membership-callbacks", 1);
+    this.renewedAt = environment.nanos();
     this.metadata = metadata;
     this.identity = identity;
     this.joined = join(0, resumption);
@@ -222,15 +226,15 @@ public final class Membership implements AutoCloseable {
       node.setResumption(resumption);
     }
     metadata.cache().endLease();
-    long sent = System.nanoTime();
+    long sent = environment.nanos();
     Reply answer = askToJoin(node, Duration.ZERO);
-    long refused = System.nanoTime();
+    long refused = environment.nanos();
     if (isToldToWait(answer)) {
       LOG.info("Waiting for the end of an earlier process of this node");
     }
-    while (isToldToWait(answer) && System.nanoTime() - refused < ADMISSION_DEADLINE.toNanos()) {
+    while (isToldToWait(answer) && environment.nanos() - refused < ADMISSION_DEADLINE.toNanos()) {
       pause();
-      sent = System.nanoTime();
+      sent = environment.nanos();
       answer = askToJoin(node, Duration.ofNanos(sent - refused));
     }
     if (number != 0 && answer.getErrno() == Errno.EEXIST.code()) {
@@ -271,9 +275,9 @@ public final class Membership implements AutoCloseable {
     return reply.getErrno() == Errno.EBUSY.code();
   }
 
-  private static void pause() {
+  private void pause() {
     try {
-      Thread.sleep(ADMISSION_PAUSE_MILLIS);
+      environment.sleep(Duration.ofMillis(ADMISSION_PAUSE_MILLIS));
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "interrupted while joining the cluster", e);
     }
@@ -327,7 +331,7 @@ public final class Membership implements AutoCloseable {
   public boolean areLocksHeld() {
     long millis = Math.max(joined.getLeaseMillis() - LAST_ARRIVAL_MILLIS, 2 * periodMillis());
     long most = TimeUnit.MILLISECONDS.toNanos(millis);
-    return !replaced && System.nanoTime() - renewedAt < most;
+    return !replaced && environment.nanos() - renewedAt < most;
   }
 
   /** How often the lease had run out before it was renewed. */
@@ -339,29 +343,36 @@ public final class Membership implements AutoCloseable {
    * Renews the lease at once, so that the service knows the load, and then periodically. Call this
    * once.
    */
-  @SuppressWarnings("FutureReturnValueIgnored") // the task reports its own failures
   public void start(Supplier<Load> load, Listener listener) {
     renew(load, listener);
-    long period = periodMillis();
-    renewals.scheduleWithFixedDelay(
-        () -> renewOrLog(load, listener), period, period, TimeUnit.MILLISECONDS);
+    renewals.execute(() -> renewUntilEnded(load, listener));
+  }
+
+  private void renewUntilEnded(Supplier<Load> load, Listener listener) {
+    try {
+      while (!replaced && !renewals.isClosed()) {
+        environment.sleep(Duration.ofMillis(periodMillis()));
+        renewOrLog(load, listener);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // this object is closed
+    }
   }
 
   private void renewOrLog(Supplier<Load> load, Listener listener) {
-    if (replaced) {
-      return;
-    }
     try {
       renew(load, listener);
     } catch (FsException e) {
-      if (e.errno() == Errno.ENOTCONN && !renewals.isShutdown()) {
+      if (e.errno() == Errno.ENOTCONN && !renewals.isClosed()) {
         giveWay(String.valueOf(e.getMessage()), listener);
-      } else if (!renewals.isShutdown()) {
+      } else if (!renewals.isClosed()) {
         missedRenewals.incrementAndGet();
         LOG.warn("The lease was not renewed, trying again: {}", e.getMessage());
       }
+    } catch (RejectedExecutionException e) {
+      LOG.debug("The membership is being closed", e);
     } catch (RuntimeException e) {
-      // An exception would end the timer, so the lease would run out.
+      // An exception would end the renewals, so the lease would run out.
       LOG.error("The lease was not renewed, trying again", e);
     }
   }
@@ -390,7 +401,7 @@ public final class Membership implements AutoCloseable {
             .build();
     Request.Builder request = Request.newBuilder();
     request.getMembershipBuilder().setRenew(renew);
-    long sent = System.nanoTime();
+    long sent = environment.nanos();
     Reply reply = metadata.calls().tryFor(request, attempt());
     if (reply == null) {
       missedRenewals.incrementAndGet();
@@ -491,26 +502,20 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  private static ThreadFactory named(String name) {
-    return DaemonThreads.named(name);
-  }
-
   /**
    * Stops the renewals and leaves the cluster. If the service answers, it closes this node's files
    * at once.
    */
   @Override
   public void close() {
-    if (renewals.isShutdown()) {
+    if (renewals.isClosed()) {
       return;
     }
-    renewals.shutdownNow();
-    callbacks.shutdownNow();
+    renewals.close();
+    callbacks.close();
     try {
-      boolean ended =
-          renewals.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS)
-              && callbacks.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS);
-      if (!ended) {
+      CompletableFuture<Void> ended = CompletableFuture.allOf(renewals.ended(), callbacks.ended());
+      if (!environment.await(ended, Duration.ofSeconds(CLOSE_SECONDS))) {
         LOG.warn("A thread of the membership did not end within {} s", CLOSE_SECONDS);
       }
       metadata.cache().endLease();

@@ -34,6 +34,7 @@ import io.regionfs.proto.Request;
 import io.regionfs.proto.ServiceReport;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -61,32 +62,41 @@ public final class MetadataClient implements Metadata {
 
   private static final Ping PING = Ping.getDefaultInstance();
 
+  private final Environment environment;
   private final LeaderCalls calls;
-  private final NodeCache cache = new NodeCache();
-  private final LeasedOpens leasedOpens = new LeasedOpens(cache);
+  private final NodeCache cache;
+  private final LeasedOpens leasedOpens;
   private final Commands commands;
   private final CachedQueries queries;
-  private final PartialLeases partial = new PartialLeases(cache, this::answer);
+  private final PartialLeases partial;
   private final LockCalls locks;
-  private final EvictionCalls evictions = new EvictionCalls(this::call);
+  private final EvictionCalls evictions;
 
-  private final KnownNodes known = new KnownNodes(this::tryToListNodes, this::nodes);
+  private final KnownNodes known;
 
   /**
    * Calls only these replicas, even if they name another one as their leader. The caller closes
    * them.
    */
-  public MetadataClient(List<RpcClient> replicas, MetadataClientOptions options) {
-    this(Replicas.of(replicas), options);
+  public MetadataClient(
+      Environment environment, List<RpcClient> replicas, MetadataClientOptions options) {
+    this(environment, Replicas.of(replicas), options);
   }
 
   /** The caller closes the replicas, after this client. */
-  public MetadataClient(Replicas replicas, MetadataClientOptions options) {
-    this.calls = new LeaderCalls(replicas, options);
-    this.commands = new Commands(calls, cache, leasedOpens);
-    this.locks = new LockCalls(commands);
+  public MetadataClient(Environment environment, Replicas replicas, MetadataClientOptions options) {
+    this.environment = environment;
+    this.cache = new NodeCache(environment);
+    this.leasedOpens = new LeasedOpens(cache);
+    this.partial = new PartialLeases(cache, this::answer);
+    this.evictions = new EvictionCalls(environment, this::call);
+    this.known = new KnownNodes(environment, this::tryToListNodes, this::nodes);
+    this.calls = new LeaderCalls(environment, replicas, options);
+    this.commands = new Commands(environment, calls, cache, leasedOpens);
+    this.locks = new LockCalls(environment, commands);
     this.queries =
-        new CachedQueries(cache, this::answer, inode -> commands.delegated().holds(inode));
+        new CachedQueries(
+            environment, cache, this::answer, inode -> commands.delegated().holds(inode));
   }
 
   private Reply call(Operation.Builder operation) {
@@ -495,6 +505,10 @@ public final class MetadataClient implements Metadata {
     commands.send(Operations.dropped(inodes, commands.self()));
   }
 
+  Environment environment() {
+    return environment;
+  }
+
   LeaderCalls calls() {
     return calls;
   }
@@ -654,6 +668,11 @@ public final class MetadataClient implements Metadata {
   /** For the delegated directories of this node. */
   public DelegatedDirectories.Service delegationService() {
     return new DelegatedDirectories.Service() {
+      @Override
+      public Environment environment() {
+        return environment;
+      }
+
       @Override
       public Reply send(Operation.Builder operation) {
         return call(operation);

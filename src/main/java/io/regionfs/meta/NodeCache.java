@@ -4,6 +4,7 @@ import io.regionfs.meta.Metadata.ForgetListener;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Grant;
 import io.regionfs.proto.NewAccessTime;
+import io.regionfs.threads.Environment;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;
@@ -37,6 +38,7 @@ final class NodeCache {
 
   private static final long MOST_WEIGHT = 10L * MOST_INODES;
 
+  private final Environment environment;
   private final long mostInodes;
   private final long mostWeight;
 
@@ -45,8 +47,8 @@ final class NodeCache {
   /** Replaced by an empty one when everything is dropped. */
   private volatile GrantedInodes store;
 
-  /** When the cache lease ends, by System.nanoTime. */
-  private volatile long leaseEnd = System.nanoTime();
+  /** When the cache lease ends, by {@link Environment#nanos}. */
+  private volatile long leaseEnd;
 
   private volatile ForgetListener listener =
       new ForgetListener() {
@@ -68,14 +70,16 @@ final class NodeCache {
     }
   }
 
-  NodeCache() {
-    this(MOST_INODES, MOST_WEIGHT);
+  NodeCache(Environment environment) {
+    this(environment, MOST_INODES, MOST_WEIGHT);
   }
 
   /**
    * @param mostWeight bounds inodes, names and listed entries together
    */
-  NodeCache(int mostInodes, long mostWeight) {
+  NodeCache(Environment environment, int mostInodes, long mostWeight) {
+    this.environment = environment;
+    this.leaseEnd = environment.nanos();
     this.mostInodes = mostInodes;
     this.mostWeight = mostWeight;
     this.store = noneOf(0);
@@ -109,7 +113,7 @@ final class NodeCache {
   }
 
   private boolean isHeld() {
-    return leaseEnd - System.nanoTime() > 0;
+    return leaseEnd - environment.nanos() > 0;
   }
 
   long leasedNanos(InodeId inode) {
@@ -129,7 +133,7 @@ final class NodeCache {
 
   /** How long the lease is valid; 0: it has ended. */
   long leasedNanos() {
-    return Math.max(0, leaseEnd - System.nanoTime());
+    return Math.max(0, leaseEnd - environment.nanos());
   }
 
   /** Whether the answer to a question that is sent now could be cached. */
@@ -315,7 +319,7 @@ final class NodeCache {
   /** Ends the lease, because the node is not a member any more. */
   void endLease() {
     synchronized (this) {
-      leaseEnd = System.nanoTime();
+      leaseEnd = environment.nanos();
       store = noneOf(store.term());
     }
     tellAll();

@@ -9,10 +9,8 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Workers;
 import java.util.List;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 
@@ -28,15 +26,15 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
   private final RecentOpens recentOpens;
   private final LockCalls locks;
   private final Supplier<DelegatedDirectories> delegated;
-  private final ExecutorService executor =
-      Executors.newSingleThreadExecutor(DaemonThreads.named("metadata-recalls"));
+  private final Workers executor;
 
   /** Waits for commits, which must not delay the recalls of leases. */
-  private final ExecutorService allowances =
-      Executors.newSingleThreadExecutor(DaemonThreads.named("allowance-returns"));
+  private final Workers allowances;
 
   /** Serves the cache of this client. The caller closes the client. */
   public RecallHandler(MetadataClient metadata) {
+    this.executor = new Workers(metadata.environment(), "metadata-recalls", 1);
+    this.allowances = new Workers(metadata.environment(), "allowance-returns", 1);
     this.cache = metadata.cache();
     this.opens = metadata.leasedOpens();
     this.recentOpens = metadata.evictions().opens();
@@ -101,7 +99,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
   /** Refuses all further recalls. Close the {@link Membership} first. */
   @Override
   public void close() {
-    executor.shutdownNow();
-    allowances.shutdownNow();
+    executor.close();
+    allowances.close();
   }
 }

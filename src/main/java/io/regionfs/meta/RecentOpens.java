@@ -2,6 +2,7 @@ package io.regionfs.meta;
 
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.RecentOpen;
+import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,18 +20,23 @@ final class RecentOpens {
 
   private static final int MOST_PER_RENEWAL = 10_000;
 
+  private final Environment environment;
   private final Map<InodeId, Opened> files = new ConcurrentHashMap<>();
 
   /**
-   * @param last by System.nanoTime
+   * @param last by {@link Environment#nanos}
    */
   private record Opened(long last, int count) {}
+
+  RecentOpens(Environment environment) {
+    this.environment = environment;
+  }
 
   void add(InodeId file) {
     if (files.size() < MOST) {
       files.merge(
           file,
-          new Opened(System.nanoTime(), 1),
+          new Opened(environment.nanos(), 1),
           (earlier, now) -> new Opened(now.last, earlier.count + 1));
     }
   }
@@ -41,7 +47,7 @@ final class RecentOpens {
 
   List<RecentOpen> take(List<InodeId> wanted) {
     List<RecentOpen> taken = new ArrayList<>();
-    long now = System.nanoTime();
+    long now = environment.nanos();
     for (InodeId file : wanted) {
       Opened opened = files.remove(file);
       if (opened != null) {

@@ -2,11 +2,14 @@ package io.regionfs.threads;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.Lock;
 import java.util.random.RandomGenerator;
 
 /**
- * The clocks, timers, randomness and threads of a process. Code that gets them only here can be run
- * by a test that decides what time it is. Safe for use by many threads.
+ * The clocks, timers, randomness and threads of a process, and its ways to wait. Code that gets
+ * them only here can be run by a simulator, which decides what time it is and which thread runs. A
+ * monitor is fine, if nothing waits while it is held. Safe for use by many threads.
  */
 public interface Environment {
   /** Nanoseconds since some moment. Unlike the time of day, this clock never jumps. */
@@ -14,7 +17,7 @@ public interface Environment {
 
   Instant timeOfDay();
 
-  /** For the calling thread. Not for secrets. */
+  /** Good enough for ids that no other host may have. */
   RandomGenerator random();
 
   /** Runs a task after this time. The task must not wait. */
@@ -22,6 +25,20 @@ public interface Environment {
 
   /** Runs a task that may wait, in another thread. */
   void execute(Runnable task);
+
+  /** A reentrant lock that may be held while waiting, or whose conditions are waited for. */
+  Lock newLock();
+
+  /** Returns whether the future has completed within this time, normally or not. */
+  boolean await(CompletableFuture<?> future, Duration most) throws InterruptedException;
+
+  default void await(CompletableFuture<?> future) throws InterruptedException {
+    boolean unused = await(future, Duration.ofNanos(Long.MAX_VALUE));
+  }
+
+  default void sleep(Duration time) throws InterruptedException {
+    boolean unused = await(new CompletableFuture<>(), time);
+  }
 
   /** A task that is scheduled. */
   interface Timer {

@@ -1,20 +1,27 @@
 package io.regionfs.threads;
 
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.random.RandomGenerator;
 
 /** The clocks and threads of the operating system. Threads end when they have nothing to do. */
 public final class SystemEnvironment implements Environment {
   private static final long IDLE_SECONDS = 10;
+  private static final Environment OF_PROCESS = new SystemEnvironment();
 
+  private final RandomGenerator random = new SecureRandom();
   private final ScheduledThreadPoolExecutor timers =
       new ScheduledThreadPoolExecutor(1, DaemonThreads.named("timers"));
   private final Executor workers =
@@ -26,10 +33,15 @@ public final class SystemEnvironment implements Environment {
           new SynchronousQueue<>(),
           DaemonThreads.numbered("worker"));
 
-  public SystemEnvironment() {
+  private SystemEnvironment() {
     timers.setRemoveOnCancelPolicy(true);
     timers.setKeepAliveTime(IDLE_SECONDS, TimeUnit.SECONDS);
     timers.allowCoreThreadTimeOut(true);
+  }
+
+  /** For the code that puts a process together. All other code is given it. */
+  public static Environment ofProcess() {
+    return OF_PROCESS;
   }
 
   @Override
@@ -44,7 +56,7 @@ public final class SystemEnvironment implements Environment {
 
   @Override
   public RandomGenerator random() {
-    return ThreadLocalRandom.current();
+    return random;
   }
 
   @Override
@@ -56,5 +68,20 @@ public final class SystemEnvironment implements Environment {
   @Override
   public void execute(Runnable task) {
     workers.execute(task);
+  }
+
+  @Override
+  public Lock newLock() {
+    return new ReentrantLock();
+  }
+
+  @Override
+  public boolean await(CompletableFuture<?> future, Duration most) throws InterruptedException {
+    try {
+      future.get(most.toNanos(), TimeUnit.NANOSECONDS);
+      return true;
+    } catch (ExecutionException | TimeoutException e) {
+      return future.isDone();
+    }
   }
 }

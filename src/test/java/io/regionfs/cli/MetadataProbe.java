@@ -8,6 +8,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.darpc.DarpcOptions;
 import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricSelection;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
@@ -47,7 +48,8 @@ final class MetadataProbe {
     AtomicBoolean ended = endWithStandardInput();
     try (DarpcTransport transport = new DarpcTransport(DarpcOptions.defaults())) {
       List<RpcClient> clients = replicas.stream().map(transport::client).toList();
-      try (MetadataClient metadata = new MetadataClient(clients, HASTY)) {
+      try (MetadataClient metadata =
+          new MetadataClient(SystemEnvironment.ofProcess(), clients, HASTY)) {
         PrintStream out = new PrintStream(System.out, false, StandardCharsets.UTF_8);
         for (long value = 1; !ended.get(); value++) {
           step(metadata, write, value, out);

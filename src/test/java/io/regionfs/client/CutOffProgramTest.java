@@ -74,7 +74,8 @@ class CutOffProgramTest implements Membership.Listener {
     service =
         lifetimes.add(
             "service",
-            new MetadataService(new SystemEnvironment(), options, replica, new LocalLog(replica)));
+            new MetadataService(
+                SystemEnvironment.ofProcess(), options, replica, new LocalLog(replica)));
     lendMemory(lifetimes.add("fabric", device.open()));
   }
 
@@ -99,6 +100,7 @@ class CutOffProgramTest implements Membership.Listener {
         lifetimes.add(
             "metadata",
             new MetadataClient(
+                SystemEnvironment.ofProcess(),
                 List.of(lifetimes.add("client", transport.client(server.address()))),
                 MetadataClientOptions.PATIENT));
     Membership.Identity host =

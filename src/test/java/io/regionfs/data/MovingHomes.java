@@ -37,6 +37,7 @@ import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
@@ -389,7 +390,9 @@ final class MovingHomes implements AutoCloseable {
                   case "node" -> node(home((NodeId) arguments[0]));
                   case "recentNodes" -> frozen != null ? frozen : livingNodes();
                   case "sync", "distrustRecentNodes" -> null;
-                  case "evictions" -> new EvictionCalls(operation -> Reply.getDefaultInstance());
+                  case "evictions" ->
+                      new EvictionCalls(
+                          SystemEnvironment.ofProcess(), operation -> Reply.getDefaultInstance());
                   case "changeLayout" ->
                       changeLayout((InodeId) arguments[0], (Layout) arguments[1]);
                   case "attributes" -> attributes((InodeId) arguments[0]);

@@ -89,7 +89,7 @@ final class DelegatingCluster implements AutoCloseable {
     this.directory = directory;
     this.service =
         new MetadataService(
-            new SystemEnvironment(),
+            SystemEnvironment.ofProcess(),
             new MetadataOptions("cluster-x", "here", lease, PAUSE).withReleaseAfter(releaseAfter),
             replica,
             log,
@@ -158,7 +158,9 @@ final class DelegatingCluster implements AutoCloseable {
 
     private Node(String name, boolean delegations) throws IOException {
       this.name = name;
-      metadata = new MetadataClient(List.of(client), MetadataClientOptions.PATIENT);
+      metadata =
+          new MetadataClient(
+              SystemEnvironment.ofProcess(), List.of(client), MetadataClientOptions.PATIENT);
       recalls = new RecallHandler(metadata);
       answers = transport.serve(loopback(), recalls);
       InetSocketAddress own = answers.address();

@@ -12,6 +12,8 @@ import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -26,6 +28,11 @@ class JournalReplayTest {
 
   private final DelegatedDirectories.Service service =
       new DelegatedDirectories.Service() {
+        @Override
+        public Environment environment() {
+          return SystemEnvironment.ofProcess();
+        }
+
         @Override
         public Reply send(Operation.Builder operation) {
           sent.add(operation.getDelegated());

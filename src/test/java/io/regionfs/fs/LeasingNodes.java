@@ -39,7 +39,7 @@ final class LeasingNodes implements AutoCloseable {
     MetadataOptions options = new MetadataOptions("test", "here", Duration.ofHours(1));
     service =
         new MetadataService(
-            new SystemEnvironment(),
+            SystemEnvironment.ofProcess(),
             options,
             replica,
             new LocalLog(replica),
@@ -67,7 +67,8 @@ final class LeasingNodes implements AutoCloseable {
   final class Node implements Membership.Listener, AutoCloseable {
     private final RpcClient client = transport.client(server.address());
     final MetadataClient metadata =
-        new MetadataClient(List.of(client), MetadataClientOptions.PATIENT);
+        new MetadataClient(
+            SystemEnvironment.ofProcess(), List.of(client), MetadataClientOptions.PATIENT);
     final RegionFileSystem fs;
     final Files files;
     private final RecallHandler recalls = new RecallHandler(metadata);

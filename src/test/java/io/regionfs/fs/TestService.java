@@ -43,7 +43,8 @@ public final class TestService implements AutoCloseable {
       throws IOException {
     this.transport = transport;
     Replica replica = new Replica();
-    service = new MetadataService(new SystemEnvironment(), OPTIONS, replica, new LocalLog(replica));
+    service =
+        new MetadataService(SystemEnvironment.ofProcess(), OPTIONS, replica, new LocalLog(replica));
     server = transport.serve(loopback(0), service);
     this.one = new Host(one);
     this.two = new Host(two);
@@ -93,7 +94,8 @@ public final class TestService implements AutoCloseable {
     private final Membership.Identity identity;
     private final RpcClient client = transport.client(server.address());
     private final MetadataClient metadata =
-        new MetadataClient(List.of(client), MetadataClientOptions.PATIENT);
+        new MetadataClient(
+            SystemEnvironment.ofProcess(), List.of(client), MetadataClientOptions.PATIENT);
     private Membership membership;
 
     Host(Membership.Identity identity) {

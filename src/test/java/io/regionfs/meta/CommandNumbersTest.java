@@ -2,10 +2,11 @@ package io.regionfs.meta;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.threads.SystemEnvironment;
 import org.junit.jupiter.api.Test;
 
 class CommandNumbersTest {
-  private final CommandNumbers sequences = new CommandNumbers();
+  private final CommandNumbers sequences = new CommandNumbers(SystemEnvironment.ofProcess());
 
   @Test
   void acknowledgesOnlyWhatHasEndedWithoutGaps() throws InterruptedException {
@@ -39,7 +40,7 @@ class CommandNumbersTest {
               }
             });
     waiting.start();
-    while (waiting.getState() != Thread.State.WAITING) {
+    while (waiting.getState() != Thread.State.TIMED_WAITING) {
       Thread.onSpinWait();
     }
     assertThat(sequences.acknowledged()).isZero();

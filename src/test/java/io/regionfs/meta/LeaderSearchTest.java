@@ -10,6 +10,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -48,7 +49,7 @@ class LeaderSearchTest {
       replicas.add(new FakeReplica(transport, sessions));
     }
     known = Replicas.at(addresses(), transport);
-    client = new MetadataClient(known, LONG_ATTEMPTS);
+    client = new MetadataClient(SystemEnvironment.ofProcess(), known, LONG_ATTEMPTS);
   }
 
   private List<InetSocketAddress> addresses() {

@@ -9,6 +9,8 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.threads.ManualEnvironment;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -21,9 +23,9 @@ class ListingsAheadTest {
   private static final long LEASELESS = 13;
 
   private final BlockingQueue<Long> fetched = new LinkedBlockingQueue<>();
-  private long now;
+  private final ManualEnvironment time = new ManualEnvironment();
   private final ListingsAhead ahead =
-      new ListingsAhead(directory -> directory.value() != LEASELESS, this::fetch, () -> now);
+      new ListingsAhead(time, directory -> directory.value() != LEASELESS, this::fetch);
 
   private void fetch(InodeId directory) {
     fetched.add(directory.value());
@@ -70,7 +72,7 @@ class ListingsAheadTest {
   void aPersonWhoListsOneDirectoryAfterTheOtherCausesNoListing() throws Exception {
     list(1, LongStream.rangeClosed(100, 110));
     for (long directory = 100; directory < 105; directory++) {
-      now += TimeUnit.SECONDS.toNanos(2);
+      time.pass(Duration.ofNanos(TimeUnit.SECONDS.toNanos(2)));
       list(directory, LongStream.of(directory + 100));
     }
     assertThat(fetched(0)).isEmpty();

@@ -45,7 +45,7 @@ class MetadataClientTest {
 
   private final Replica replica = new Replica();
   private final MetadataService service =
-      new MetadataService(new SystemEnvironment(), OPTIONS, replica, new LocalLog(replica));
+      new MetadataService(SystemEnvironment.ofProcess(), OPTIONS, replica, new LocalLog(replica));
 
   @AfterEach
   void close() {
@@ -123,7 +123,9 @@ class MetadataClientTest {
     System.out.println("commandsCountOnceOverALossyLine: seed " + seed);
     ConcurrentLinkedQueue<Throwable> failures = new ConcurrentLinkedQueue<>();
     try (LossyLine line = new LossyLine(seed);
-        MetadataClient client = new MetadataClient(List.of(line), MetadataClientOptions.PATIENT)) {
+        MetadataClient client =
+            new MetadataClient(
+                SystemEnvironment.ofProcess(), List.of(line), MetadataClientOptions.PATIENT)) {
       List<Thread> threads = new ArrayList<>();
       for (int t = 0; t < 8; t++) {
         String prefix = "t" + t + "-";
@@ -158,7 +160,10 @@ class MetadataClientTest {
     try (Line line = new Line();
         RpcClient dead = new DeadLine();
         MetadataClient client =
-            new MetadataClient(List.of(dead, dead, line), MetadataClientOptions.PATIENT)) {
+            new MetadataClient(
+                SystemEnvironment.ofProcess(),
+                List.of(dead, dead, line),
+                MetadataClientOptions.PATIENT)) {
       assertThat(client.attributes(InodeId.ROOT).links()).isEqualTo(2);
     }
   }
@@ -177,7 +182,9 @@ class MetadataClientTest {
   @Test
   void aClosedClientDoesNotWait() {
     try (RpcClient dead = new DeadLine()) {
-      MetadataClient client = new MetadataClient(List.of(dead), MetadataClientOptions.PATIENT);
+      MetadataClient client =
+          new MetadataClient(
+              SystemEnvironment.ofProcess(), List.of(dead), MetadataClientOptions.PATIENT);
       client.close();
       assertThatThrownBy(() -> client.attributes(InodeId.ROOT))
           .isInstanceOfSatisfying(
@@ -189,8 +196,12 @@ class MetadataClientTest {
   void aNodeThatEndsGivesUpOnAServiceThatIsSilent() {
     try (Line line = new Line();
         RpcClient dead = new DeadLine();
-        MetadataClient client = new MetadataClient(List.of(dead), MetadataClientOptions.PATIENT);
-        MetadataClient other = new MetadataClient(List.of(line), MetadataClientOptions.PATIENT)) {
+        MetadataClient client =
+            new MetadataClient(
+                SystemEnvironment.ofProcess(), List.of(dead), MetadataClientOptions.PATIENT);
+        MetadataClient other =
+            new MetadataClient(
+                SystemEnvironment.ofProcess(), List.of(line), MetadataClientOptions.PATIENT)) {
       client.giveUpAfter(Duration.ZERO);
       for (int call = 0; call < 2; call++) {
         assertThatThrownBy(() -> client.attributes(InodeId.ROOT))
@@ -205,7 +216,9 @@ class MetadataClientTest {
   @Test
   void openingNeedsAMembership() {
     try (Line line = new Line();
-        MetadataClient client = new MetadataClient(List.of(line), MetadataClientOptions.PATIENT)) {
+        MetadataClient client =
+            new MetadataClient(
+                SystemEnvironment.ofProcess(), List.of(line), MetadataClientOptions.PATIENT)) {
       assertThatThrownBy(() -> client.open(InodeId.ROOT, false))
           .isInstanceOfSatisfying(
               FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOTCONN));
@@ -230,8 +243,12 @@ class MetadataClientTest {
   void aNodeComesBackThoughAnotherHasTakenItsName() {
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);
     try (Line line = new Line();
-        MetadataClient first = new MetadataClient(List.of(line), MetadataClientOptions.PATIENT);
-        MetadataClient second = new MetadataClient(List.of(line), MetadataClientOptions.PATIENT);
+        MetadataClient first =
+            new MetadataClient(
+                SystemEnvironment.ofProcess(), List.of(line), MetadataClientOptions.PATIENT);
+        MetadataClient second =
+            new MetadataClient(
+                SystemEnvironment.ofProcess(), List.of(line), MetadataClientOptions.PATIENT);
         Membership one =
             Membership.join(first, new Membership.Identity("a", 1, address, address))) {
       ExpireNode.Builder silent = ExpireNode.newBuilder().setNode(one.node().value());
@@ -251,8 +268,12 @@ class MetadataClientTest {
   void nodesAreFoundWithoutTheServiceAndRightAfterTheyJoined() {
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);
     try (Cut line = new Cut();
-        MetadataClient first = new MetadataClient(List.of(line), MetadataClientOptions.PATIENT);
-        MetadataClient second = new MetadataClient(List.of(line), MetadataClientOptions.PATIENT);
+        MetadataClient first =
+            new MetadataClient(
+                SystemEnvironment.ofProcess(), List.of(line), MetadataClientOptions.PATIENT);
+        MetadataClient second =
+            new MetadataClient(
+                SystemEnvironment.ofProcess(), List.of(line), MetadataClientOptions.PATIENT);
         Membership one =
             Membership.join(first, new Membership.Identity("one", 1, address, address))) {
       assertThat(first.node(one.node()).name()).isEqualTo("one");

@@ -81,7 +81,8 @@ public abstract class MetadataContract {
   private final class Host implements Membership.Listener, AutoCloseable {
     final RpcClient client = transport.client(server.address());
     final MetadataClient metadata =
-        new MetadataClient(List.of(client), MetadataClientOptions.PATIENT);
+        new MetadataClient(
+            SystemEnvironment.ofProcess(), List.of(client), MetadataClientOptions.PATIENT);
     final AtomicInteger renewals = new AtomicInteger();
     final ConcurrentLinkedQueue<InodeId> dead = new ConcurrentLinkedQueue<>();
     final RecallHandler recalls = new RecallHandler(metadata);
@@ -142,7 +143,7 @@ public abstract class MetadataContract {
     Replica replica = new Replica();
     service =
         new MetadataService(
-            new SystemEnvironment(),
+            SystemEnvironment.ofProcess(),
             new MetadataOptions("cluster-x", "here", LEASE),
             replica,
             new LocalLog(replica),
@@ -535,7 +536,8 @@ public abstract class MetadataContract {
   void aNamesakeIsRefusedAndARestartKeepsItsNumber() {
     try (RpcClient client = transport.client(server.address());
         MetadataClient metadata =
-            new MetadataClient(List.of(client), MetadataClientOptions.PATIENT)) {
+            new MetadataClient(
+                SystemEnvironment.ofProcess(), List.of(client), MetadataClientOptions.PATIENT)) {
       refused(Errno.EEXIST, () -> Membership.join(metadata, identity("a", 3, loopback(7003))));
       InodeId x = b.metadata.create(file("x", true, true)).inode();
       b.metadata.unlink(top, Name.of("x"));
@@ -568,7 +570,8 @@ public abstract class MetadataContract {
     assertThat(Thread.interrupted()).isFalse();
     MetadataClientOptions hasty =
         new MetadataClientOptions(Duration.ofSeconds(5), Duration.ofMillis(50));
-    try (MetadataClient metadata = new MetadataClient(List.of(a.client), hasty)) {
+    try (MetadataClient metadata =
+        new MetadataClient(SystemEnvironment.ofProcess(), List.of(a.client), hasty)) {
       refused(Errno.ETIMEDOUT, () -> metadata.attributes(top));
     }
   }

@@ -8,6 +8,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.proto.Grant;
+import io.regionfs.threads.SystemEnvironment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +28,7 @@ class NodeCacheTest {
   private static final InodeId X = new InodeId(7);
   private static final InodeId Y = new InodeId(8);
 
-  private final NodeCache cache = new NodeCache();
+  private final NodeCache cache = new NodeCache(SystemEnvironment.ofProcess());
   private final List<String> told = new ArrayList<>();
 
   private void lease(long term) {
@@ -205,7 +206,7 @@ class NodeCacheTest {
 
   @Test
   void itsSizeIsBoundedAndWhatIsUsedStays() {
-    NodeCache small = new NodeCache(100, 1000);
+    NodeCache small = new NodeCache(SystemEnvironment.ofProcess(), 100, 1000);
     small.extend(1, System.nanoTime(), LONG);
     for (long i = 1; i <= 10_000; i++) {
       InodeId inode = new InodeId(i);

@@ -51,7 +51,7 @@ public final class ClockedService implements AutoCloseable {
 
   /** Real nodes need repeated calls and the real time of day, also while the clock stands. */
   private static final class WithRealPauses extends ManualEnvironment {
-    private final Environment real = new SystemEnvironment();
+    private final Environment real = SystemEnvironment.ofProcess();
 
     @Override
     public Instant timeOfDay() {
@@ -106,7 +106,7 @@ public final class ClockedService implements AutoCloseable {
     ended.values().removeIf(last -> last < over);
     advance(STEP, ended.values());
     if (!closed) {
-      new SystemEnvironment().schedule(STEP, this::followRealTime);
+      SystemEnvironment.ofProcess().schedule(STEP, this::followRealTime);
     }
   }
 

@@ -258,7 +258,7 @@ class NoStaleReadTest {
     ExecutorService threads = Executors.newCachedThreadPool();
     try (MetadataService service =
         new MetadataService(
-            new SystemEnvironment(),
+            SystemEnvironment.ofProcess(),
             options,
             replica,
             log,

@@ -31,7 +31,7 @@ class ServiceMetricsTest {
     ElectedLog log = new ElectedLog(replica);
     try (MetadataService service =
         new MetadataService(
-            new SystemEnvironment(),
+            SystemEnvironment.ofProcess(),
             new MetadataOptions("cluster", "here", Duration.ofSeconds(10)),
             replica,
             log,

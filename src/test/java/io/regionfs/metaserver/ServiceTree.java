@@ -45,7 +45,7 @@ final class ServiceTree implements AutoCloseable {
     Replica replica = new Replica();
     service =
         new MetadataService(
-            new SystemEnvironment(),
+            SystemEnvironment.ofProcess(),
             new MetadataOptions("cluster-x", "here", Duration.ofMinutes(1)),
             replica,
             new LocalLog(replica),
@@ -54,7 +54,9 @@ final class ServiceTree implements AutoCloseable {
             new SimpleMeterRegistry());
     server = transport.serve(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), service);
     client = transport.client(server.address());
-    metadata = new MetadataClient(List.of(client), MetadataClientOptions.PATIENT);
+    metadata =
+        new MetadataClient(
+            SystemEnvironment.ofProcess(), List.of(client), MetadataClientOptions.PATIENT);
   }
 
   InodeId make(InodeId parent, String name, FileType type, Node node) {

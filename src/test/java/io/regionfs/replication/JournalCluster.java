@@ -101,7 +101,7 @@ final class JournalCluster implements AutoCloseable {
         shared.add(
             "service",
             new MetadataService(
-                new SystemEnvironment(),
+                SystemEnvironment.ofProcess(),
                 options,
                 replica,
                 new LocalLog(replica),
@@ -192,7 +192,9 @@ final class JournalCluster implements AutoCloseable {
       Fabric fabric = wire.around(process.add("fabric", device.open()));
       FabricListener listener = process.add("listener", fabric.listen(loopback()));
       RpcClient client = process.add("client", rpc.client(service));
-      metadata = new MetadataClient(List.of(client), MetadataClientOptions.PATIENT);
+      metadata =
+          new MetadataClient(
+              SystemEnvironment.ofProcess(), List.of(client), MetadataClientOptions.PATIENT);
       recalls = process.add("recalls", new RecallHandler(metadata));
       server = rpc.serve(loopback(), this::handle);
       membership =

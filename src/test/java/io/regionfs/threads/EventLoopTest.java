@@ -13,7 +13,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class EventLoopTest {
-  private final Environment environment = new SystemEnvironment();
+  private final Environment environment = SystemEnvironment.ofProcess();
   private final EventLoop loop = new EventLoop(environment);
   private final List<String> seen = new CopyOnWriteArrayList<>();
 

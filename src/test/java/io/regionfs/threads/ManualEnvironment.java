@@ -6,20 +6,22 @@ import java.util.Comparator;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.Lock;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Clocks that the test moves. Timers run in the thread that moves them. Tasks that may wait get
- * real threads.
+ * real threads, and wait in real time.
  */
 public class ManualEnvironment implements Environment {
   private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
 
   private record Due(long at, long number, Runnable task) {}
 
-  private final Environment threads = new SystemEnvironment();
+  private final Environment threads = SystemEnvironment.ofProcess();
   private final Random random = new Random(1);
   private final Queue<Due> timers =
       new PriorityQueue<>(Comparator.comparingLong(Due::at).thenComparingLong(Due::number));
@@ -74,6 +76,16 @@ public class ManualEnvironment implements Environment {
             running.decrementAndGet();
           }
         });
+  }
+
+  @Override
+  public Lock newLock() {
+    return threads.newLock();
+  }
+
+  @Override
+  public boolean await(CompletableFuture<?> future, Duration most) throws InterruptedException {
+    return threads.await(future, most);
   }
 
   /** Whether no task of {@link #execute} is running. */

@@ -55,7 +55,7 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
         lifetimes.add(
             "service",
             new MetadataService(
-                new SystemEnvironment(),
+                SystemEnvironment.ofProcess(),
                 new MetadataOptions(options.clusterId(), name, MetadataOptions.DEFAULT_LEASE)
                     .withReleaseAfter(releaseAfter),
                 replica,

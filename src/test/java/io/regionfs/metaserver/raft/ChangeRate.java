@@ -54,7 +54,7 @@ public final class ChangeRate {
       ReplicaCluster.Member leading = cluster.leader();
       try (MetadataService meta =
           new MetadataService(
-              new SystemEnvironment(),
+              SystemEnvironment.ofProcess(),
               new MetadataOptions("bench", "here", MetadataOptions.DEFAULT_LEASE),
               leading.replica(),
               leading.log())) {

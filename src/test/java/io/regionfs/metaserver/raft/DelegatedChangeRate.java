@@ -59,7 +59,9 @@ public final class DelegatedChangeRate {
     Host(LocalTransport transport, InetSocketAddress service, String name, Path journals)
         throws IOException {
       client = transport.client(service);
-      metadata = new MetadataClient(List.of(client), MetadataClientOptions.PATIENT);
+      metadata =
+          new MetadataClient(
+              SystemEnvironment.ofProcess(), List.of(client), MetadataClientOptions.PATIENT);
       recalls = new RecallHandler(metadata);
       answers = transport.serve(loopback(), recalls);
       InetSocketAddress own = answers.address();
@@ -145,7 +147,7 @@ public final class DelegatedChangeRate {
     ReplicaCluster.Member leading = cluster.leader();
     MetadataService service =
         new MetadataService(
-            new SystemEnvironment(),
+            SystemEnvironment.ofProcess(),
             new MetadataOptions("bench", "here", MetadataOptions.DEFAULT_LEASE),
             leading.replica(),
             leading.log(),

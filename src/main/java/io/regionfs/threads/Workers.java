@@ -1,0 +1,110 @@
+package io.regionfs.threads;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the tasks of one owner in threads of the environment, which have its name meanwhile. Tasks
+ * begin in their order. While there are none, it has no thread. Safe for use by many threads.
+ */
+public final class Workers implements Executor, AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Workers.class);
+
+  private final Environment environment;
+  private final String name;
+  private final int most;
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+
+  @GuardedBy("this")
+  private final Queue<Runnable> waiting = new ArrayDeque<>();
+
+  @GuardedBy("this")
+  private final List<Thread> working = new ArrayList<>();
+
+  /** Also those that have not begun to work. */
+  @GuardedBy("this")
+  private int threads;
+
+  private volatile boolean closed;
+
+  /**
+   * @param most how many tasks run at a time
+   */
+  public Workers(Environment environment, String name, int most) {
+    this.environment = environment;
+    this.name = name;
+    this.most = most;
+  }
+
+  /** Throws {@link RejectedExecutionException} after {@link #close}. */
+  @Override
+  public void execute(Runnable task) {
+    synchronized (this) {
+      if (closed) {
+        throw new RejectedExecutionException(name + " is closed");
+      }
+      waiting.add(task);
+      if (threads == most) {
+        return;
+      }
+      threads++;
+    }
+    environment.execute(this::work);
+  }
+
+  private void work() {
+    Thread self = Thread.currentThread();
+    String before = self.getName();
+    self.setName(name);
+    for (Runnable task = next(self); task != null; task = next(self)) {
+      try {
+        task.run();
+      } catch (RuntimeException | LinkageError | AssertionError | StackOverflowError e) {
+        LOG.error("A task of {} has failed", name, e);
+      }
+    }
+    self.setName(before);
+  }
+
+  /** Null: the thread is not one of these any more. */
+  private synchronized @Nullable Runnable next(Thread self) {
+    working.remove(self);
+    boolean unused = Thread.interrupted(); // it was meant for the last task
+    Runnable task = waiting.poll();
+    if (task != null) {
+      working.add(self);
+    } else if (--threads == 0 && closed) {
+      ended.complete(null);
+    }
+    return task;
+  }
+
+  public boolean isClosed() {
+    return closed;
+  }
+
+  /** Drops the tasks that have not begun, and interrupts the others. Does not wait. */
+  @Override
+  public synchronized void close() {
+    closed = true;
+    waiting.clear();
+    working.forEach(Thread::interrupt);
+    if (threads == 0) {
+      ended.complete(null);
+    }
+  }
+
+  /** Completes when this object is closed and its tasks have ended. */
+  public CompletableFuture<Void> ended() {
+    return ended;
+  }
+}

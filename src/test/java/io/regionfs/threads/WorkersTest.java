@@ -1,0 +1,48 @@
+package io.regionfs.threads;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.RejectedExecutionException;
+import org.junit.jupiter.api.Test;
+
+class WorkersTest {
+  private final Environment environment = SystemEnvironment.ofProcess();
+  private final Workers one = new Workers(environment, "one", 1);
+  private final List<String> seen = new CopyOnWriteArrayList<>();
+
+  @Test
+  void tasksRunInTheirOrderUnderItsNameAlsoAfterAFailure() throws Exception {
+    one.execute(() -> seen.add(Thread.currentThread().getName()));
+    one.execute(
+        () -> {
+          throw new IllegalStateException("as the test wants");
+        });
+    CompletableFuture.runAsync(() -> seen.add("last"), one).get();
+    assertThat(seen).containsExactly("one", "last");
+  }
+
+  @Test
+  void closingInterruptsWhatRunsAndDropsTheRest() throws Exception {
+    CompletableFuture<Void> begun = new CompletableFuture<>();
+    one.execute(
+        () -> {
+          begun.complete(null);
+          try {
+            environment.await(new CompletableFuture<>());
+          } catch (InterruptedException e) {
+            seen.add("interrupted");
+          }
+        });
+    one.execute(() -> seen.add("waiting"));
+    begun.get();
+    assertThat(one.ended()).isNotDone();
+    one.close();
+    one.ended().get();
+    assertThat(seen).containsExactly("interrupted");
+    assertThatThrownBy(() -> one.execute(() -> {})).isInstanceOf(RejectedExecutionException.class);
+  }
+}
