@@ -1,0 +1,263 @@
+package io.regionfs.simulation;
+
+import io.regionfs.metaserver.ReplicatedLog;
+import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.state.Namespace;
+import io.regionfs.metaserver.state.Replica;
+import io.regionfs.proto.Command;
+import io.regionfs.proto.Reply;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stands in for the Raft engine, and allows all that {@link ReplicatedLog} does. A leader that was
+ * deposed believes for a while that it leads. What it has proposed last may be in the log or not.
+ */
+final class Consensus {
+  private static final Duration TICK = Duration.ofMillis(100);
+  private static final Duration ELECTION = Duration.ofSeconds(1);
+
+  private final Scheduler scheduler;
+  private final Network network;
+  private final List<Command> committed = new ArrayList<>();
+  private final Map<String, Member> members = new TreeMap<>();
+
+  /** In each tick, a deposed leader notices with this chance. */
+  private final int noticesOneIn;
+
+  private long term;
+
+  /** The member that can commit, whatever the others believe. */
+  private @Nullable Member leader;
+
+  private long leaderSeenAt;
+
+  private record Proposal(Command command, CompletableFuture<Reply> outcome) {}
+
+  Consensus(Scheduler scheduler, Network network) {
+    this.scheduler = scheduler;
+    this.network = network;
+    this.noticesOneIn = scheduler.oneOf(List.of(1, 10, 100));
+    scheduler.after(TICK.toNanos(), this::tick);
+  }
+
+  /** The log of a new process. It starts from another replica's snapshot, or from nothing. */
+  Member join(SimulatedProcess process, String address) {
+    Member member = new Member(process, address);
+    if (!members.isEmpty() && scheduler.oneIn(2)) {
+      member.restoreFrom(scheduler.oneOf(List.copyOf(members.values())));
+    }
+    members.put(process.host, member);
+    return member;
+  }
+
+  boolean isLedBy(String host) {
+    return leader != null && leader.process.host.equals(host);
+  }
+
+  /** Whether all replicas have applied all commands. */
+  boolean isSettled() {
+    return members.values().stream().allMatch(member -> member.applied == committed.size());
+  }
+
+  List<Long> fingerprints() {
+    return members.values().stream()
+        .map(member -> member.replica.<Long>read(Namespace::fingerprint))
+        .toList();
+  }
+
+  private void tick() {
+    scheduler.after(TICK.toNanos(), this::tick);
+    if (leader != null && leader.hasMajority()) {
+      leaderSeenAt = scheduler.now();
+    } else if (scheduler.now() - leaderSeenAt > ELECTION.toNanos() && scheduler.oneIn(3)) {
+      elect();
+    }
+    members.values().forEach(Member::onTick);
+  }
+
+  void elect() {
+    List<Member> candidates = members.values().stream().filter(Member::hasMajority).toList();
+    if (candidates.isEmpty()) {
+      return;
+    }
+    if (leader != null) {
+      leader.commit(scheduler.random.nextInt(leader.proposals.size() + 1));
+    }
+    leader = scheduler.oneOf(candidates);
+    leaderSeenAt = scheduler.now();
+    scheduler.story.tell("", leader.process.host + " is elected in term " + ++term);
+  }
+
+  final class Member implements ReplicatedLog {
+    final Replica replica = new Replica();
+
+    private final SimulatedProcess process;
+    private final String address;
+    private final Queue<Proposal> proposals = new ArrayDeque<>();
+
+    /** By their place in the log. */
+    private final Map<Integer, CompletableFuture<Reply>> outcomes = new TreeMap<>();
+
+    private final List<CompletableFuture<Void>> barriers = new ArrayList<>();
+    private Leadership known = new Leadership(false, 0, "");
+    private Consumer<Leadership> listener = leadership -> {};
+    private int applied;
+    private boolean mayNotice;
+    private long confirmedAt;
+
+    private Member(SimulatedProcess process, String address) {
+      this.process = process;
+      this.address = address;
+    }
+
+    private void restoreFrom(Member other) {
+      ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+      try (Replica.Snapshot snapshot = other.replica.snapshot()) {
+        snapshot.writeTo(bytes);
+        replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+      applied = other.applied;
+    }
+
+    private boolean reaches(Member other) {
+      return other.process.isRunning() && network.connects(process.host, other.process.host);
+    }
+
+    private boolean hasMajority() {
+      return process.isRunning()
+          && members.values().stream().filter(this::reaches).count() > members.size() / 2;
+    }
+
+    private void onTick() {
+      mayNotice = scheduler.oneIn(noticesOneIn);
+      stepSoon();
+    }
+
+    private void stepSoon() {
+      if (process.isRunning()) {
+        process.after(network.delayNanos(process.host, process.host), this::step);
+      }
+    }
+
+    private void step() {
+      Member present = leader;
+      if (equals(present) && hasMajority()) {
+        lead();
+      } else if (present != null && !equals(present) && reaches(present)) {
+        // News of a later term takes some time to arrive.
+        if (!known.leads() || mayNotice) {
+          become(new Leadership(false, term, present.address));
+          applyAll();
+        }
+      } else if (scheduler.now() - confirmedAt > ELECTION.toNanos() && mayNotice) {
+        leader = equals(present) ? null : present;
+        become(new Leadership(false, known.term(), ""));
+      }
+    }
+
+    private void lead() {
+      confirmedAt = scheduler.now();
+      if (!known.leads() || known.term() != term) {
+        become(new Leadership(false, term, ""));
+        applyAll();
+        become(new Leadership(true, term, address));
+      }
+      commit(proposals.size());
+      long delay = network.delayNanos(process.host, process.host);
+      for (CompletableFuture<Void> barrier : barriers) {
+        process.after(delay, () -> barrier.complete(null));
+      }
+      barriers.clear();
+      long committedIn = term;
+      int end = committed.size();
+      process.after(delay, () -> applyUpTo(known.term() == committedIn ? end : 0));
+    }
+
+    private void commit(int count) {
+      for (int i = 0; i < count && known.term() == term; i++) {
+        Proposal next = proposals.remove();
+        outcomes.put(committed.size(), next.outcome);
+        committed.add(next.command);
+      }
+    }
+
+    private void applyAll() {
+      applyUpTo(committed.size());
+    }
+
+    private void applyUpTo(int end) {
+      while (applied < end) {
+        CompletableFuture<Reply> outcome = outcomes.remove(applied);
+        Reply reply = replica.apply(committed.get(applied++));
+        if (outcome != null) {
+          outcome.complete(reply);
+        }
+      }
+    }
+
+    private void become(Leadership next) {
+      if (next.equals(known)) {
+        return;
+      }
+      List<CompletableFuture<?>> lost = new ArrayList<>(barriers);
+      proposals.forEach(proposal -> lost.add(proposal.outcome));
+      lost.addAll(outcomes.values());
+      barriers.clear();
+      proposals.clear();
+      outcomes.clear();
+      known = next;
+      lost.forEach(one -> one.completeExceptionally(new IllegalStateException("outcome unknown")));
+      listener.accept(next);
+    }
+
+    @Override
+    public CompletableFuture<Reply> propose(Command command, long stampedIn) {
+      if (!known.leads() || known.term() != stampedIn) {
+        return CompletableFuture.failedFuture(new NotLeading("term " + stampedIn + " is over"));
+      }
+      CompletableFuture<Reply> outcome = new CompletableFuture<>();
+      proposals.add(new Proposal(command, outcome));
+      stepSoon();
+      return outcome;
+    }
+
+    @Override
+    public CompletableFuture<Void> barrier() {
+      if (!known.leads()) {
+        return CompletableFuture.failedFuture(new NotLeading("does not lead"));
+      }
+      CompletableFuture<Void> passed = new CompletableFuture<>();
+      barriers.add(passed);
+      stepSoon();
+      return passed;
+    }
+
+    @Override
+    public Leadership leadership() {
+      return known;
+    }
+
+    @Override
+    public void listen(Consumer<Leadership> newListener) {
+      listener = newListener;
+    }
+
+    @Override
+    public void close() {} // it ends with its process
+  }
+}

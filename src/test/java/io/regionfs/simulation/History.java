@@ -1,0 +1,119 @@
+package io.regionfs.simulation;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.LongUnaryOperator;
+
+/**
+ * The calls on one directory or file, whose state is a number. They are linearizable if each can be
+ * given a moment between its start and its end, so that in this order each has the result that it
+ * had.
+ */
+final class History {
+  /** In place of a state: the call cannot have had its result in the state before. */
+  static final long IMPOSSIBLE = -1;
+
+  /** A call. Until it has ended, it may take effect at any time, or never. */
+  static final class Call {
+    private LongUnaryOperator effect;
+    private String text = "";
+    private long endedAt;
+
+    private Call(LongUnaryOperator effect) {
+      this.effect = effect;
+    }
+  }
+
+  /** A state, and the calls in progress that have taken effect in it. */
+  private record Course(long state, Set<Call> done) {
+    Course with(Call call) {
+      Set<Call> more = new HashSet<>(done);
+      more.add(call);
+      return new Course(call.effect.applyAsLong(state), more);
+    }
+
+    Course without(Call call) {
+      Set<Call> less = new HashSet<>(done);
+      less.remove(call);
+      return new Course(state, less);
+    }
+  }
+
+  private final String subject;
+  private final Scheduler scheduler;
+
+  /** Each call is here for its start, and again for its end. */
+  private final List<Call> events = new ArrayList<>();
+
+  History(String subject, Scheduler scheduler) {
+    this.subject = subject;
+    this.scheduler = scheduler;
+  }
+
+  /**
+   * @param effect what the call does if it succeeds
+   */
+  Call begin(String text, LongUnaryOperator effect) {
+    scheduler.story.tell(subject, text + " ...");
+    Call call = new Call(effect);
+    events.add(call);
+    return call;
+  }
+
+  /**
+   * @param effect what the call has done, or seen
+   */
+  void end(Call call, String text, LongUnaryOperator effect) {
+    scheduler.story.tell(subject, text);
+    call.effect = effect;
+    call.text = text;
+    call.endedAt = scheduler.now();
+    events.add(call);
+  }
+
+  /** Fails the story at the first result that no order explains. The first state is 0. */
+  void check() {
+    Set<Call> inProgress = new HashSet<>();
+    Set<Course> courses = Set.of(new Course(0, Set.of()));
+    for (Call call : events) {
+      if (!inProgress.add(call)) {
+        courses = ending(call, courses, inProgress);
+        inProgress.remove(call);
+        if (courses.isEmpty()) {
+          scheduler.story.fail(
+              call.endedAt, subject, "no order of the calls explains " + call.text);
+          return;
+        }
+      }
+    }
+  }
+
+  /** The courses in which this call has taken effect, after any others. */
+  private static Set<Course> ending(Call ended, Set<Course> courses, Set<Call> inProgress) {
+    Set<Course> found = new HashSet<>();
+    Set<Course> seen = new HashSet<>(courses);
+    Deque<Course> open = new ArrayDeque<>(courses);
+    while (!open.isEmpty()) {
+      Course course = open.pop();
+      if (course.done.contains(ended)) {
+        found.add(course.without(ended));
+        continue;
+      }
+      for (Call call : inProgress) {
+        if (!course.done.contains(call)) {
+          Course next = course.with(call);
+          // A call that never ends, and changes nothing, may as well not have happened.
+          boolean matters = next.state != course.state || !call.text.isEmpty();
+          if (next.state != IMPOSSIBLE && matters && seen.add(next)) {
+            open.push(next);
+          }
+        }
+      }
+    }
+    return found;
+  }
+}

@@ -1,0 +1,57 @@
+package io.regionfs.simulation;
+
+import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
+import io.regionfs.meta.Messages;
+import io.regionfs.metaserver.MetadataOptions;
+import io.regionfs.metaserver.MetadataService;
+import io.regionfs.metaserver.ReplicatedLog;
+import io.regionfs.model.Errno;
+import io.regionfs.proto.Reply;
+import java.time.Duration;
+
+/** Runs the real metadata service. */
+final class ReplicaHost extends Host {
+  private final Network network;
+  private final Consensus consensus;
+  private final MetadataOptions options;
+
+  ReplicaHost(
+      Scheduler scheduler, int number, Network network, Consensus consensus, Duration sharedPause) {
+    super(scheduler, "meta" + number, 7000 + number);
+    this.network = network;
+    this.consensus = consensus;
+    this.options =
+        new MetadataOptions("simulated", name, MetadataOptions.DEFAULT_LEASE, sharedPause);
+  }
+
+  @Override
+  void boot(SimulatedProcess started) {
+    Consensus.Member log = consensus.join(started, Messages.text(address));
+    MetadataService service =
+        new MetadataService(
+            started,
+            options,
+            log.replica,
+            log,
+            null,
+            network.transportOf(started),
+            new CompositeMeterRegistry());
+    network.serve(
+        started,
+        address,
+        (request, responder) -> {
+          if (request.hasAdministration()) {
+            responder.reply(whoLeads(log.leadership()));
+          } else {
+            service.handle(request, responder);
+          }
+        });
+  }
+
+  /** Nodes ask the engine that when their leader is silent. */
+  private static Reply whoLeads(ReplicatedLog.Leadership known) {
+    Reply.Builder reply = Reply.newBuilder().setErrno(Errno.EAGAIN.code());
+    reply.getLeadershipBuilder().setTerm(known.term()).setLeader(known.leader());
+    return reply.build();
+  }
+}
