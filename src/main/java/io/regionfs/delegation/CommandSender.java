@@ -448,7 +448,7 @@ final class CommandSender implements AutoCloseable {
       sendUnused();
       return;
     }
-    if (!directories.isEmpty() && endOfNumbers - nextNumber < NUMBERS / 4) {
+    if (needsNumbers()) {
       reserveNumbers();
       return;
     }
@@ -659,7 +659,14 @@ final class CommandSender implements AutoCloseable {
   @GuardedBy("lock")
   void progressed() {
     progress.signalAll();
-    work.signal();
+    if (needsNumbers() || activity || replicated.awaitsBatch()) {
+      work.signal();
+    }
+  }
+
+  @GuardedBy("lock")
+  private boolean needsNumbers() {
+    return !directories.isEmpty() && endOfNumbers - nextNumber < NUMBERS / 4;
   }
 
   /**
