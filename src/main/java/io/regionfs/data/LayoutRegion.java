@@ -135,13 +135,7 @@ public final class LayoutRegion implements Region {
 
   @Override
   public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
-    run(
-        offset,
-        runs.last(),
-        region -> {
-          AttemptGuard.check(); // pages come long after their stores, also at the home
-          region.overwrite(offset, source, position, runs);
-        });
+    run(offset, runs.last(), region -> region.overwrite(offset, source, position, runs));
   }
 
   @Override
