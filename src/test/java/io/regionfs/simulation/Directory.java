@@ -13,6 +13,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
@@ -256,15 +257,42 @@ final class Directory {
       result = action.get();
     } catch (FsException e) {
       LongUnaryOperator meaning =
-          e.errno() == Errno.EIO && e.detail().contains("which is away")
-              ? LongUnaryOperator.identity()
-              : refusals.get(e.errno());
+          isHolderAway(e) ? LongUnaryOperator.identity() : refusals.get(e.errno());
       if (meaning == null) {
         throw new AssertionError(text + " fails with " + e.getMessage(), e);
       }
       result = new Result(e.errno().name(), meaning);
     }
     of.end(call, text + ": " + result.text, result.effect);
+  }
+
+  /** The call has changed nothing then. */
+  static boolean isHolderAway(FsException e) {
+    return e.errno() == Errno.EIO && e.detail().contains("which is away");
+  }
+
+  /** Opens a file without a call, if the node has a lease on it. It has to outlive its name. */
+  void keepOpenForAWhile(NodeHost.Node node) throws InterruptedException {
+    long lostLeases = node.membership().lostLeases();
+    Attributes file = lookUp(node, scheduler.random.nextInt(2)).orElse(null);
+    if (file == null || node.metadata().openUnderLease(file.inode()) == null) {
+      return;
+    }
+    node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(4000)));
+    try {
+      var unused = node.metadata().attributes(file.inode());
+      if (node.metadata().closeUnderLease(file.inode())) {
+        var unusedClose = node.metadata().close(file.inode(), null);
+      }
+    } catch (FsException e) {
+      boolean unused = node.metadata().closeUnderLease(file.inode());
+      while (!node.membership().isLeaseHeld()) {
+        node.process().sleep(Duration.ofMillis(100));
+      }
+      if (!isHolderAway(e) && node.membership().lostLeases() == lostLeases) {
+        throw new AssertionError(nameOf(file) + " is gone under " + node.process().host, e);
+      }
+    }
   }
 
   void check() {

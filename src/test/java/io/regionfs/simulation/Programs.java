@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -28,9 +29,11 @@ final class Programs {
   private final List<NodeHost.Node> running = new ArrayList<>();
 
   /** Null until the files are made. */
-  private @Nullable SharedLock lock;
+  private @Nullable Files files;
 
   private boolean ending;
+
+  private record Files(SharedLock lock, LimitedTree limited) {}
 
   private interface Step {
     void take() throws InterruptedException;
@@ -44,14 +47,16 @@ final class Programs {
 
   /** For a thread of a node that has joined. The first one makes the files. */
   void startOn(NodeHost.Node node) {
-    SharedLock shared = lock != null ? lock : makeFiles(node);
-    lock = shared;
+    Files shared = files != null ? files : makeFiles(node);
+    files = shared;
     nodes.put(node.process().host, node);
     for (int i = 0; i < ON_EACH_NODE; i++) {
       Directory[] current = {scheduler.oneOf(directories)};
       repeat(node, () -> current[0] = workIn(current[0], node));
     }
-    repeat(node, () -> shared.holdForAWhile(node));
+    repeat(node, () -> shared.lock.holdForAWhile(node));
+    repeat(node, () -> shared.limited.change(node));
+    repeat(node, () -> directories.get(0).keepOpenForAWhile(node));
     // The others soon need a call. This one reads from the cache for as long as that answers.
     Directory watched = directories.get(1);
     if (scheduler.oneIn(2)) {
@@ -59,15 +64,17 @@ final class Programs {
     }
   }
 
-  private SharedLock makeFiles(NodeHost.Node node) {
+  private Files makeFiles(NodeHost.Node node) {
     for (String path : List.of("/d", "/e", "/f", "/d/g")) {
       InodeId parent = path.startsWith("/d/") ? directories.get(0).inode : InodeId.ROOT;
       InodeId made = make(node, parent, path, FileType.DIRECTORY);
       directories.add(new Directory(path, made, scheduler));
     }
     InodeId file = make(node, InodeId.ROOT, "/lock", FileType.FILE);
+    InodeId top = make(node, InodeId.ROOT, "/limited", FileType.DIRECTORY);
+    Files made = new Files(new SharedLock(file, scheduler), new LimitedTree(node, top, scheduler));
     node.metadata().sync();
-    return new SharedLock(file, scheduler);
+    return made;
   }
 
   private static InodeId make(NodeHost.Node node, InodeId parent, String path, FileType type) {
@@ -134,6 +141,7 @@ final class Programs {
   void readAll() {
     for (NodeHost.Node node : nodes.values()) {
       start(node, () -> directories.forEach(directory -> directory.readAll(node)));
+      start(node, () -> Objects.requireNonNull(files).limited.check(node));
     }
   }
 

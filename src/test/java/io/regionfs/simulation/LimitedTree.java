@@ -1,0 +1,110 @@
+package io.regionfs.simulation;
+
+import io.regionfs.meta.Metadata;
+import io.regionfs.meta.NewInode;
+import io.regionfs.meta.QuotaLimits;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.proto.QuotasChecked;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Two directories under one quota of files, in which programs make and remove files of their own.
+ * In some runs the tree evicts. Otherwise its directories are delegated, with allowances.
+ */
+final class LimitedTree {
+  private static final int MOST_FILES = 8;
+
+  private final Scheduler scheduler;
+  private final boolean evicts;
+  private final List<InodeId> directories = new ArrayList<>();
+
+  /** Those that were made, and that nobody has begun to remove. */
+  private final List<File> files = new ArrayList<>();
+
+  private int lastNumber;
+
+  private record File(InodeId directory, Name name) {}
+
+  LimitedTree(NodeHost.Node node, InodeId top, Scheduler scheduler) {
+    this.scheduler = scheduler;
+    this.evicts = scheduler.oneIn(2);
+    for (String name : List.of("one", "other")) {
+      NewInode directory = Directory.newInode(node, top, Name.of(name), FileType.DIRECTORY, 0);
+      directories.add(node.metadata().create(directory).inode());
+    }
+    node.metadata().setQuota(new QuotaLimits(top, 0, (long) MOST_FILES + directories.size(), null));
+    if (evicts) {
+      for (InodeId directory : directories) {
+        node.metadata().setXattr(directory, bytes(Metadata.EVICT), bytes("lru"), 0);
+      }
+    }
+  }
+
+  private static byte[] bytes(String text) {
+    return text.getBytes(StandardCharsets.UTF_8);
+  }
+
+  void change(NodeHost.Node node) {
+    InodeId directory = directories.get(node.membership().node().value() % directories.size());
+    List<File> own = files.stream().filter(file -> file.directory.equals(directory)).toList();
+    if (own.isEmpty() || scheduler.random.nextInt(5) < 3) {
+      create(node, new File(directory, Name.of("f" + ++lastNumber)));
+    } else {
+      remove(node, scheduler.oneOf(own));
+    }
+  }
+
+  private void create(NodeHost.Node node, File file) {
+    try {
+      var unused =
+          node.metadata()
+              .create(Directory.newInode(node, file.directory, file.name, FileType.FILE, 0));
+    } catch (FsException e) {
+      if (e.errno() == Errno.EDQUOT || Directory.isHolderAway(e)) {
+        return;
+      }
+      throw e;
+    }
+    files.add(file);
+    if (!evicts && files.size() > MOST_FILES) {
+      scheduler.story.fail(node.process().host + " has made a file beyond the quota: " + files);
+    }
+  }
+
+  private void remove(NodeHost.Node node, File file) {
+    files.remove(file);
+    try {
+      var unused = node.metadata().unlink(file.directory, file.name);
+    } catch (FsException e) {
+      if (Directory.isHolderAway(e)) {
+        files.add(file);
+      } else if (!evicts || e.errno() != Errno.ENOENT) {
+        throw new AssertionError(file + " cannot be removed: " + e.getMessage(), e);
+      }
+    }
+  }
+
+  /** For a time in which nothing changes. */
+  void check(NodeHost.Node node) {
+    List<File> found = new ArrayList<>();
+    for (InodeId directory : directories) {
+      node.metadata()
+          .list(directory, 0)
+          .entries()
+          .forEach(entry -> found.add(new File(directory, entry.name())));
+    }
+    if (found.size() > MOST_FILES || !(evicts || found.containsAll(files))) {
+      scheduler.story.fail("under the quota are " + found + ", and these were made: " + files);
+    }
+    QuotasChecked counted = node.metadata().checkQuotas(false);
+    if (counted.getDifferencesCount() > 0 || counted.getMisplaced() > 0) {
+      scheduler.story.fail("the quota does not add up: " + counted);
+    }
+  }
+}
