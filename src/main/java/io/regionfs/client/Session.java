@@ -90,7 +90,8 @@ public record Session(
 
   /** Opens the filesystem on these regions. */
   public RegionFileSystem openFiles(Regions regions, FsOptions options) {
-    NodeLease lease = new NodeLease(membership::areLocksHeld, membership::lostLeases);
+    NodeLease lease =
+        new NodeLease(membership::areLocksHeld, membership::lostLeases, membership::lostBeforeJoin);
     return transports
         .lifetimes()
         .add("filesystem", new RegionFileSystem(metadata, regions, node(), options, lease));

@@ -194,11 +194,13 @@ final class FileLocks {
     long lostLeases;
     long lease;
     do {
-      lostLeases = nodeLease.lost().getAsLong();
+      lostLeases = nodeLease.lostBeforeJoin().getAsLong();
       lease = table.lease();
       boolean held = table.meets(holder, request.first(), request.last());
       metadata.lock(inode, message(request), wait, held);
-    } while (!table.taken(holder, request, this, lease, lostLeases));
+      // A join ends the locks that were granted before it.
+    } while (nodeLease.lost().getAsLong() != lostLeases
+        || !table.taken(holder, request, this, lease, lostLeases));
     if (mapped) {
       refreshTaken();
     }

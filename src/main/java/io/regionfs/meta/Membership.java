@@ -87,6 +87,7 @@ public final class Membership implements AutoCloseable {
 
   private final AtomicLong missedRenewals = new AtomicLong();
   private final AtomicLong lostLeases = new AtomicLong();
+  private volatile long lostBeforeJoin;
 
   /**
    * Identifies a node.
@@ -339,6 +340,11 @@ public final class Membership implements AutoCloseable {
     return lostLeases.get();
   }
 
+  /** {@link #lostLeases} when the last join ended. It is less while the node joins again. */
+  public long lostBeforeJoin() {
+    return lostBeforeJoin;
+  }
+
   /**
    * Renews the lease at once, so that the service knows the load, and then periodically. Call this
    * once.
@@ -471,6 +477,7 @@ public final class Membership implements AutoCloseable {
     lostLeases.incrementAndGet();
     metadata.delegated().leaseLost();
     join(joined.getNode(), null);
+    lostBeforeJoin = lostLeases.get();
     callbacks.execute(
         () -> {
           try {

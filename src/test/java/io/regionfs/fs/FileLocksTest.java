@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -36,6 +37,7 @@ class FileLocksTest {
   private final RegionFileSystem two;
   private final Files files;
   private final AtomicLong lostLeases = new AtomicLong();
+  private LongSupplier lostBeforeJoin = lostLeases::get;
   private final FakeRegions regions = new FakeRegions();
   private final InodeId inode;
   private final List<String> refreshed = new ArrayList<>();
@@ -45,7 +47,7 @@ class FileLocksTest {
   FileLocksTest() throws IOException {
     service = new TestService(new LocalTransport());
     FsOptions options = new FsOptions("by hand", true);
-    NodeLease lease = new NodeLease(() -> true, lostLeases::get);
+    NodeLease lease = new NodeLease(() -> true, lostLeases::get, () -> lostBeforeJoin.getAsLong());
     one = new RegionFileSystem(service.metadata(1), regions, service.id(1), options, lease);
     two =
         new RegionFileSystem(
@@ -155,6 +157,24 @@ class FileLocksTest {
     assertThat(there.conflicting(posix(1, Kind.SHARED, 0, 0))).isNotNull();
     here.lock(posix(1, Kind.UNLOCK, 0, 9), false);
     there.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
+  }
+
+  @Test
+  void aLockThatIsGrantedJustBeforeTheNodeJoinsAgainIsAskedForAgain() {
+    AtomicLong questions = new AtomicLong();
+    lostLeases.incrementAndGet();
+    lostBeforeJoin =
+        () -> {
+          if (questions.incrementAndGet() == 2) {
+            service.rejoin(1);
+          }
+          return questions.get() < 2 ? 0 : 1;
+        };
+    here.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
+    one.reopenAll();
+    assertThat(questions.get()).isGreaterThan(1);
+    assertThat(there.conflicting(posix(1, Kind.SHARED, 0, 0))).isNotNull();
+    files.write(here, 0, "new");
   }
 
   /** Whoever believes to hold a lock that is gone must not go on as if it had it. */

@@ -258,7 +258,10 @@ final class JournalCluster implements AutoCloseable {
                   new ClusterRegions(id(), memory, remote, metadata),
                   id(),
                   new FsOptions("soft", false, Coherence.OPEN, Lifetime.FILE, false, replicas),
-                  new NodeLease(membership::areLocksHeld, membership::lostLeases)));
+                  new NodeLease(
+                      membership::areLocksHeld,
+                      membership::lostLeases,
+                      membership::lostBeforeJoin)));
       membership.start(this::load, this);
       replicator.inventory().take();
     }
