@@ -247,11 +247,15 @@ final class LeaderCalls implements AutoCloseable {
 
   /** Makes one attempt; null if the replica did not answer within this time or does not lead. */
   @Nullable Reply tryOnce(Request.Builder request, Duration within) {
+    long start = environment.nanos();
     try {
       Target asked = search.target();
       Reply reply = attempt(asked, asked(request), within, new Fate());
       if (reply == null || !isAnswer(reply)) {
         findAnother(asked, reply);
+        if (isPastLastAttempts()) {
+          throw silent(start); // also ends waits for hosts that wait for the service
+        }
         return null;
       }
       return checked(reply);
@@ -315,13 +319,17 @@ final class LeaderCalls implements AutoCloseable {
   private void checkPatience(long start) {
     Duration limit = options.giveUpAfter();
     Duration waited = Duration.ofNanos(environment.nanos() - start);
-    Long last = lastAttempts;
-    if (last != null && environment.nanos() - last >= 0) {
+    if (isPastLastAttempts()) {
       givenUp = true;
     }
     if (givenUp || (limit != null && waited.compareTo(limit) >= 0)) {
       throw silent(start);
     }
+  }
+
+  private boolean isPastLastAttempts() {
+    Long last = lastAttempts;
+    return last != null && environment.nanos() - last >= 0;
   }
 
   private FsException silent(long start) {

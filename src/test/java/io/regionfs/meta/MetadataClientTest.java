@@ -34,6 +34,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -177,6 +178,33 @@ class MetadataClientTest {
 
     @Override
     public void close() {}
+  }
+
+  /** Whoever waits for a host asks whether it lives. That host may be waiting for the service. */
+  @Test
+  void aNodeThatShutsDownStopsTrustingItsLastListOfNodes() {
+    AtomicBoolean cut = new AtomicBoolean();
+    RpcClient line =
+        new Line() {
+          @Override
+          public Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
+              throws RpcException, InterruptedException {
+            if (cut.get()) {
+              throw new RpcException(Outcome.NOT_SENT, "cut");
+            }
+            return super.call(request, deadline, abandoned);
+          }
+        };
+    try (MetadataClient client =
+        new MetadataClient(
+            SystemEnvironment.ofProcess(), List.of(line), MetadataClientOptions.PATIENT)) {
+      assertThat(client.recentNodes()).isEmpty();
+      cut.set(true);
+      client.distrustRecentNodes();
+      assertThat(client.recentNodes()).isEmpty();
+      client.giveUpAfter(Duration.ZERO);
+      assertThatThrownBy(client::recentNodes).hasMessageContaining("ETIMEDOUT");
+    }
   }
 
   @Test
