@@ -2,6 +2,7 @@ package io.regionfs.replication;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.Slot;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -26,6 +27,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -83,6 +85,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   /** The regions that the last attempt has left with fewer backups than they should have. */
   private final Set<InodeId> lacking = ConcurrentHashMap.newKeySet();
+
+  /** Whether a check has left a region that others may not use. It is checked again. */
+  private final AtomicBoolean anyInDoubt = new AtomicBoolean();
 
   private long lease;
 
@@ -520,16 +525,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   private void lookAfter() {
     long now = hosts.homes().lease();
-    if (now != lease || now < 0) {
-      Set<InodeId> unchecked = new HashSet<>(wanted.keySet());
-      for (InodeId inode : List.copyOf(unchecked)) {
-        logged(
-            () -> {
-              checkPrimary(inode);
-              unchecked.remove(inode);
-            });
-      }
-      lease = unchecked.isEmpty() ? now : PrimaryReplica.UNKNOWN_LEASE;
+    if (anyInDoubt.getAndSet(false) || now != lease || now < 0) {
+      wanted.keySet().forEach(inode -> logged(() -> checkPrimary(inode)));
+      lease = now;
     }
     if (now >= 0) {
       for (NodeId host : hosts.newlyEnded()) {
@@ -566,9 +564,18 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   private void checkPrimary(InodeId inode) {
     LentRegion region = memory.findOrNull(inode);
     PrimaryReplica primary = PrimaryReplica.of(region);
-    if (region != null && primary != null && !primary.isStillPrimary()) {
-      LOG.info("another host has replaced this one as the home of region {}", inode);
-      memory.abandon(inode, region, NotPrimaryException.UNKNOWN);
+    if (region == null || primary == null) {
+      return;
+    }
+    try {
+      if (!primary.isStillPrimary()) {
+        LOG.info("another host has replaced this one as the home of region {}", inode);
+        memory.abandon(inode, region, NotPrimaryException.UNKNOWN);
+      }
+    } finally {
+      if (!primary.isHome() || region.slot().state() == Slot.MOVING) {
+        anyInDoubt.set(true);
+      }
     }
   }
 
