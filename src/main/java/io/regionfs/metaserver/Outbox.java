@@ -25,7 +25,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * What the leader has to tell one node. One call is under way at a time, and carries all that is
- * due.
+ * due. Only granted locks go at once, in a call of their own: a recall may wait for the node's
+ * kernel.
  *
  * <table>
  *   <caption>How long something is due</caption>
@@ -107,7 +108,20 @@ final class Outbox {
   }
 
   void tellOfLock(FileLock granted) {
+    if (locks.isEmpty()) {
+      context.term.execute(this::sendLocks);
+    }
     locks.add(granted);
+  }
+
+  private void sendLocks() {
+    while (!locks.isEmpty()) {
+      Recall.Builder message = Recall.newBuilder().setTerm(context.term.number());
+      while (!locks.isEmpty() && message.getGrantedCount() < MOST_LOCKS) {
+        message.addGranted(locks.remove());
+      }
+      var unused = call(message);
+    }
   }
 
   /** A node takes a message with access times for nothing else, so the two kinds take turns. */
@@ -117,14 +131,11 @@ final class Outbox {
     }
     holders.removeIf(holder -> !context.recalls.isToBeCalled(holder));
     boolean recalls = !holders.isEmpty() || !directories.isEmpty();
-    if (!recalls && accessed.isEmpty() && locks.isEmpty()) {
+    if (!recalls && accessed.isEmpty()) {
       gone.run();
       return;
     }
     Recall.Builder message = Recall.newBuilder().setTerm(context.term.number());
-    while (!locks.isEmpty() && message.getGrantedCount() < MOST_LOCKS) {
-      message.addGranted(locks.remove());
-    }
     sentTimesLast = !accessed.isEmpty() && !(recalls && sentTimesLast);
     var unused =
         Term.attempt(() -> sentTimesLast ? sendTimes(message) : sendRecalls(message))
