@@ -116,7 +116,7 @@ final class Term implements Executor {
   static <T> CompletableFuture<T> attempt(Supplier<CompletableFuture<T>> work) {
     try {
       return work.get();
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | LinkageError | AssertionError | VirtualMachineError e) {
       return CompletableFuture.failedFuture(e);
     }
   }

@@ -88,7 +88,7 @@ public final class EventLoop implements Executor {
   private void runWaiting(long most) {
     for (long done = 0; !events.isEmpty() && !running.hasQueuedThreads(); done++) {
       if (done == most) {
-        environment.execute(() -> runWaiting(Long.MAX_VALUE));
+        runLogged(() -> environment.execute(() -> runWaiting(Long.MAX_VALUE)));
         return;
       }
       if (!running.tryLock()) {
@@ -120,7 +120,7 @@ public final class EventLoop implements Executor {
   private static void runLogged(Runnable task) {
     try {
       task.run();
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | LinkageError | AssertionError | VirtualMachineError e) {
       LOG.error("An event has failed", e);
     }
   }

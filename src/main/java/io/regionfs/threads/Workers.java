@@ -58,7 +58,24 @@ public final class Workers implements Executor, AutoCloseable {
       }
       threads++;
     }
-    environment.execute(this::work);
+    try {
+      environment.execute(this::work);
+    } catch (OutOfMemoryError e) { // no thread can be started now
+      withdraw(task);
+      throw e;
+    }
+  }
+
+  private synchronized void withdraw(Runnable task) {
+    waiting.remove(task);
+    onThreadGone();
+  }
+
+  @GuardedBy("this")
+  private void onThreadGone() {
+    if (--threads == 0 && closed) {
+      ended.complete(null);
+    }
   }
 
   private void work() {
@@ -68,7 +85,7 @@ public final class Workers implements Executor, AutoCloseable {
     for (Runnable task = next(self); task != null; task = next(self)) {
       try {
         task.run();
-      } catch (RuntimeException | LinkageError | AssertionError | StackOverflowError e) {
+      } catch (RuntimeException | LinkageError | AssertionError | VirtualMachineError e) {
         LOG.error("A task of {} has failed", name, e);
       }
     }
@@ -82,8 +99,8 @@ public final class Workers implements Executor, AutoCloseable {
     Runnable task = waiting.poll();
     if (task != null) {
       working.add(self);
-    } else if (--threads == 0 && closed) {
-      ended.complete(null);
+    } else {
+      onThreadGone();
     }
     return task;
   }

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 class WorkersTest {
@@ -23,6 +24,26 @@ class WorkersTest {
         });
     CompletableFuture.runAsync(() -> seen.add("last"), one).get();
     assertThat(seen).containsExactly("one", "last");
+  }
+
+  @Test
+  void aThreadThatCannotBeStartedFailsOnlyItsTask() throws Exception {
+    AtomicBoolean fails = new AtomicBoolean(true);
+    Environment limited =
+        new ManualEnvironment() {
+          @Override
+          public void execute(Runnable task) {
+            if (fails.getAndSet(false)) {
+              throw new OutOfMemoryError("unable to create native thread");
+            }
+            super.execute(task);
+          }
+        };
+    Workers workers = new Workers(limited, "limited", 1);
+    assertThatThrownBy(() -> workers.execute(() -> seen.add("refused")))
+        .isInstanceOf(OutOfMemoryError.class);
+    CompletableFuture.runAsync(() -> seen.add("next"), workers).get();
+    assertThat(seen).containsExactly("next");
   }
 
   @Test
