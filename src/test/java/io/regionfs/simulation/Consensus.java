@@ -63,6 +63,11 @@ final class Consensus {
     return member;
   }
 
+  /** How often the service has ended the membership of a node. */
+  long expiries() {
+    return committed.stream().filter(command -> command.getOperation().hasExpireNode()).count();
+  }
+
   boolean isLedBy(String host) {
     return leader != null && leader.process.host.equals(host);
   }

@@ -12,6 +12,7 @@ import io.regionfs.proto.QuotasChecked;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongSupplier;
 
 /**
  * Two directories under one quota of files, in which programs make and remove files of their own.
@@ -21,6 +22,7 @@ final class LimitedTree {
   private static final int MOST_FILES = 8;
 
   private final Scheduler scheduler;
+  private final LongSupplier expiries;
   private final boolean evicts;
   private final List<InodeId> directories = new ArrayList<>();
 
@@ -31,7 +33,8 @@ final class LimitedTree {
 
   private record File(InodeId directory, Name name) {}
 
-  LimitedTree(NodeHost.Node node, InodeId top, Scheduler scheduler) {
+  LimitedTree(NodeHost.Node node, InodeId top, Scheduler scheduler, LongSupplier expiries) {
+    this.expiries = expiries;
     this.scheduler = scheduler;
     this.evicts = scheduler.oneIn(2);
     for (String name : List.of("one", "other")) {
@@ -72,9 +75,15 @@ final class LimitedTree {
       throw e;
     }
     files.add(file);
-    if (!evicts && files.size() > MOST_FILES) {
+    if (!evicts && exceeds(files)) {
       scheduler.story.fail(node.process().host + " has made a file beyond the quota: " + files);
     }
+  }
+
+  /** A host that has lost its lease may have used an allowance: an eighth of the room. */
+  private boolean exceeds(List<File> all) {
+    return all.size() > MOST_FILES
+        && all.size() > MOST_FILES + expiries.getAsLong() * MOST_FILES / 8;
   }
 
   private void remove(NodeHost.Node node, File file) {
@@ -99,7 +108,7 @@ final class LimitedTree {
           .entries()
           .forEach(entry -> found.add(new File(directory, entry.name())));
     }
-    if (found.size() > MOST_FILES || !(evicts || found.containsAll(files))) {
+    if (exceeds(found) || !(evicts || found.containsAll(files))) {
       scheduler.story.fail("under the quota are " + found + ", and these were made: " + files);
     }
     QuotasChecked counted = node.metadata().checkQuotas(false);

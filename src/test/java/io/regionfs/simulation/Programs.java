@@ -19,6 +19,7 @@ final class Programs {
   private static final int ON_EACH_NODE = 2;
 
   private final Scheduler scheduler;
+  private final Consensus consensus;
   private final List<Directory> directories = new ArrayList<>();
   private final int movesOneIn;
   private final int changesOneIn;
@@ -39,7 +40,8 @@ final class Programs {
     void take() throws InterruptedException;
   }
 
-  Programs(Scheduler scheduler) {
+  Programs(Scheduler scheduler, Consensus consensus) {
+    this.consensus = consensus;
     this.scheduler = scheduler;
     this.movesOneIn = scheduler.oneOf(List.of(3, 30, 200));
     this.changesOneIn = scheduler.oneOf(List.of(2, 5, 30));
@@ -72,7 +74,10 @@ final class Programs {
     }
     InodeId file = make(node, InodeId.ROOT, "/lock", FileType.FILE);
     InodeId top = make(node, InodeId.ROOT, "/limited", FileType.DIRECTORY);
-    Files made = new Files(new SharedLock(file, scheduler), new LimitedTree(node, top, scheduler));
+    Files made =
+        new Files(
+            new SharedLock(file, scheduler),
+            new LimitedTree(node, top, scheduler, consensus::expiries));
     node.metadata().sync();
     return made;
   }

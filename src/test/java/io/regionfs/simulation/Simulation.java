@@ -39,7 +39,7 @@ final class Simulation {
     this.scheduler = scheduler;
     network = new Network(scheduler);
     consensus = new Consensus(scheduler, network);
-    programs = new Programs(scheduler);
+    programs = new Programs(scheduler, consensus);
     Duration sharedPause = Duration.ofMillis(scheduler.oneOf(List.of(1, 50, 1000)));
     for (int number = scheduler.oneIn(5) ? 1 : 3; number > 0; number--) {
       replicas.add(new ReplicaHost(scheduler, number, network, consensus, sharedPause));
@@ -54,8 +54,9 @@ final class Simulation {
   @SuppressWarnings("try") // the capture works while it is open
   static Outcome run(long seed) throws IOException {
     Path journals = Files.createTempDirectory("regionfs-simulation");
-    try (Scheduler scheduler = new Scheduler(seed);
-        LogCapture logs = new LogCapture(scheduler)) {
+    Scheduler scheduler = new Scheduler(seed);
+    try (LogCapture logs = new LogCapture(scheduler);
+        scheduler) {
       Simulation simulation = new Simulation(scheduler, journals);
       simulation.run();
       Story story = scheduler.story;
