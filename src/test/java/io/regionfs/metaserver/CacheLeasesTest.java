@@ -345,14 +345,12 @@ class CacheLeasesTest extends ServiceFixture<ElectedLog> {
     granted(a, attributes(file));
     List<Reply> changed = command(chmod(file, 0600));
     await(() -> !a.unanswered.isEmpty());
-    int timers = time.timers();
     a.answers = true;
     a.unanswered.remove(0).reply(Reply.newBuilder().setErrno(Errno.EAGAIN.code()).build());
-    await(() -> time.timers() > timers);
-    assertThat(changed).isEmpty();
-    pass(10);
     done(changed);
-    assertThat(a.recalls).allMatch(recall -> recall.getInodesList().equals(List.of(file)));
+    assertThat(a.recalls)
+        .hasSizeGreaterThan(1)
+        .allMatch(recall -> recall.getInodesList().equals(List.of(file)));
   }
 
   @Test
@@ -361,7 +359,7 @@ class CacheLeasesTest extends ServiceFixture<ElectedLog> {
     done(command(chmod(file, 0600)));
     await(
         () -> {
-          pass(1);
+          pass(100);
           return time.timers() == 1;
         });
   }

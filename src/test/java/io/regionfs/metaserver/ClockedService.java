@@ -8,7 +8,6 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
-import io.regionfs.threads.Environment;
 import io.regionfs.threads.ManualEnvironment;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
@@ -19,7 +18,6 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 
 /**
@@ -47,36 +45,13 @@ public final class ClockedService implements AutoCloseable {
   private final Map<Integer, Long> ended = new ConcurrentHashMap<>();
 
   private volatile boolean closed;
-  private final ManualEnvironment time = new WithRealPauses();
-
-  /** Real nodes need repeated calls and the real time of day, also while the clock stands. */
-  private static final class WithRealPauses extends ManualEnvironment {
-    private final Environment real = SystemEnvironment.ofProcess();
-
-    @Override
-    public Instant timeOfDay() {
-      return real.timeOfDay();
-    }
-
-    @Override
-    public synchronized Timer schedule(Duration delay, Runnable task) {
-      AtomicBoolean due = new AtomicBoolean(true);
-      Runnable once =
-          () -> {
-            if (due.getAndSet(false)) {
-              task.run();
-            }
-          };
-      Timer manual = super.schedule(delay, once);
-      real.schedule(
-          delay,
-          () -> {
-            manual.cancel();
-            once.run();
-          });
-      return () -> due.set(false);
-    }
-  }
+  private final ManualEnvironment time =
+      new ManualEnvironment() {
+        @Override
+        public Instant timeOfDay() {
+          return Instant.now(); // that of the nodes
+        }
+      };
 
   public ClockedService(RpcTransport transport, InetSocketAddress address) throws IOException {
     Replica replica = new Replica();

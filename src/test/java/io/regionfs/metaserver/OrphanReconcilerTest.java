@@ -99,7 +99,7 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     long file = createOpenBy(writer, home);
     assertThat(attributes(file).getAtHome()).isTrue();
     leave(writer);
-    letTimePassUntil(() -> !attributes(file).getAtHome());
+    await(() -> !attributes(file).getAtHome());
     assertThat(attributes(file).getSize()).isEqualTo(4711);
   }
 
@@ -112,10 +112,10 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     int writer = join("writer", 7002);
     long file = createOpenBy(writer, home);
     leave(writer);
-    letTimePassUntil(() -> asked.get() >= 2);
+    await(() -> asked.get() >= 2);
     assertThat(attributes(file).getAtHome()).isTrue();
     direct = false;
-    letTimePassUntil(() -> !attributes(file).getAtHome());
+    await(() -> !attributes(file).getAtHome());
   }
 
   @Test
@@ -129,7 +129,7 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     assertThat(attributes(file).getAtHome()).isTrue();
     serveHome(7001);
     join("home", 7001);
-    letTimePassUntil(() -> !attributes(file).getAtHome());
+    await(() -> !attributes(file).getAtHome());
   }
 
   @Test
@@ -150,7 +150,7 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     long file = createOpenBy(home, home);
     Attributes created = attributes(file);
     join("home", 7001);
-    letTimePassUntil(() -> !attributes(file).getAtHome());
+    await(() -> !attributes(file).getAtHome());
     assertThat(attributes(file)).isEqualTo(created.toBuilder().setAtHome(false).build());
   }
 
@@ -163,7 +163,7 @@ class OrphanReconcilerTest extends ServiceFixture<ElectedLog> {
     leave(writer);
     serveHome(7001);
     log.elect(true, 2, "here");
-    letTimePassUntil(() -> !attributes(file).getAtHome());
+    await(() -> !attributes(file).getAtHome());
   }
 
   @Test

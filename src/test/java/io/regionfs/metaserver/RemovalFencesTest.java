@@ -97,7 +97,7 @@ class RemovalFencesTest extends ServiceFixture<ElectedLog> {
     Membership.Builder renew =
         Membership.newBuilder().setRenew(Renew.newBuilder().setNode(node.id));
     Reply[] reply = new Reply[1];
-    letTimePassUntil(
+    await(
         () -> {
           reply[0] = answer(membership(renew));
           return reply[0].getErrno() == 0;
@@ -234,7 +234,7 @@ class RemovalFencesTest extends ServiceFixture<ElectedLog> {
     done(removed);
     assertThat(exists(file)).isTrue();
     reader.silent = false;
-    letTimePassUntil(() -> renew(reader).getCountedOpensList().contains(second));
+    await(() -> renew(reader).getCountedOpensList().contains(second));
   }
 
   @Test

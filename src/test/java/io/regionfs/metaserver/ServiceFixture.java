@@ -6,6 +6,7 @@ import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.FakeHeap;
+import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.local.LocalTransport;
@@ -13,6 +14,7 @@ import io.regionfs.threads.ManualEnvironment;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -28,7 +30,13 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
 
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-  final ManualEnvironment time = new ManualEnvironment();
+  final ManualEnvironment time =
+      new ManualEnvironment() {
+        @Override
+        protected void settle() {
+          awaitEarlierEvents();
+        }
+      };
   final Replica replica = new Replica();
   final FakeHeap heap = new FakeHeap();
   final L log;
@@ -99,15 +107,11 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
     }
   }
 
-  /** For what is repeated after a pause. At most a second passes, so that no lease ends. */
-  final void letTimePassUntil(BooleanSupplier condition) {
-    long end = time.nanos() + Duration.ofSeconds(1).toNanos();
-    await(
-        () -> {
-          // A call that is under way takes real time. Its end sets a timer, or brings the result.
-          time.pass(Duration.ofMillis(time.nanos() < end && time.isIdle() ? 1 : 0));
-          return condition.getAsBoolean();
-        });
+  private void awaitEarlierEvents() {
+    CompletableFuture<Reply> reply = new CompletableFuture<>();
+    service.handle(
+        Request.newBuilder().setPing(Ping.getDefaultInstance()).build(), reply::complete);
+    var unused = reply.join();
   }
 
   /** The only reply to a request, which may come later. */

@@ -1,5 +1,6 @@
 package io.regionfs.threads;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -7,14 +8,14 @@ import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Lock;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Clocks that the test moves. Timers run in the thread that moves them. Tasks that may wait get
- * real threads, and wait in real time.
+ * Clocks that the test moves, for code that runs in real threads and waits in real time. A timer
+ * runs when the test's clock reaches it, or after the same real time. So a call that has failed is
+ * repeated while the clock stands.
  */
 public class ManualEnvironment implements Environment {
   private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
@@ -25,7 +26,10 @@ public class ManualEnvironment implements Environment {
   private final Random random = new Random(1);
   private final Queue<Due> timers =
       new PriorityQueue<>(Comparator.comparingLong(Due::at).thenComparingLong(Due::number));
-  private final AtomicInteger running = new AtomicInteger();
+
+  /** Held while timers run, so that no time passes until they have set the next ones. */
+  private final Object firing = new Object();
+
   private long scheduled;
   private volatile long nanos;
   private volatile Duration dayAhead = Duration.ZERO;
@@ -54,11 +58,21 @@ public class ManualEnvironment implements Environment {
   public synchronized Timer schedule(Duration delay, Runnable task) {
     Due due = new Due(nanos + Math.max(0, delay.toNanos()), ++scheduled, task);
     timers.add(due);
+    threads.schedule(delay, () -> runEarly(due));
     return () -> cancel(due);
   }
 
-  private synchronized void cancel(Due due) {
-    timers.remove(due);
+  private void runEarly(Due due) {
+    synchronized (firing) {
+      if (cancel(due)) {
+        due.task.run();
+      }
+    }
+  }
+
+  @CanIgnoreReturnValue
+  private synchronized boolean cancel(Due due) {
+    return timers.remove(due);
   }
 
   public synchronized int timers() {
@@ -67,15 +81,7 @@ public class ManualEnvironment implements Environment {
 
   @Override
   public void execute(Runnable task) {
-    running.incrementAndGet();
-    threads.execute(
-        () -> {
-          try {
-            task.run();
-          } finally {
-            running.decrementAndGet();
-          }
-        });
+    threads.execute(task);
   }
 
   @Override
@@ -88,18 +94,20 @@ public class ManualEnvironment implements Environment {
     return threads.await(future, most);
   }
 
-  /** Whether no task of {@link #execute} is running. */
-  public boolean isIdle() {
-    return running.get() == 0;
-  }
-
   /** Lets time pass. Each timer runs when it is due. */
   public void pass(Duration time) {
-    long end = nanos + time.toNanos();
-    for (Runnable task = next(end); task != null; task = next(end)) {
-      task.run();
+    synchronized (firing) {
+      long end = nanos + time.toNanos();
+      settle();
+      for (Runnable task = next(end); task != null; task = next(end)) {
+        task.run();
+        settle();
+      }
     }
   }
+
+  /** Waits for what timers have left to other threads. */
+  protected void settle() {}
 
   /** As for a process that was stopped: timers run only after all that time. */
   public void jump(Duration time) {
