@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -31,6 +32,9 @@ import java.util.function.UnaryOperator;
 final class ReplicaCluster implements AutoCloseable {
   static final Duration ELECTION = Duration.ofSeconds(1);
   private static final Duration DEADLINE = Duration.ofSeconds(60);
+
+  /** A replica binds its port only later. */
+  private static final Set<Integer> GIVEN_PORTS = ConcurrentHashMap.newKeySet();
 
   private final Path directory;
   private final String clusterId;
@@ -68,8 +72,8 @@ final class ReplicaCluster implements AutoCloseable {
     InetAddress loopback = InetAddress.getLoopbackAddress();
     int port;
     do {
-      port = ThreadLocalRandom.current().nextInt(20_000, 32_000);
-    } while (!isFree(loopback, port) || !isFree(loopback, port + 1));
+      port = ThreadLocalRandom.current().nextInt(10_000, 16_000) * 2;
+    } while (!GIVEN_PORTS.add(port) || !isFree(loopback, port) || !isFree(loopback, port + 1));
     return new InetSocketAddress(loopback, port);
   }
 
