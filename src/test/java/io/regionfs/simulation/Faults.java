@@ -106,7 +106,7 @@ final class Faults {
           cure.run();
         };
     cures.add(end);
-    Duration least = Duration.ofMillis(scheduler.oneIn(2) ? 20 : 2000);
+    Duration least = Duration.ofMillis(scheduler.oneOf(List.of(20, 2000, 11_000)));
     scheduler.after(
         scheduler.someNanos(least, Duration.ofSeconds(16)),
         () -> {

@@ -39,8 +39,12 @@ final class Network {
   /** 0: no message is lost. */
   private int losesOneIn;
 
+  /** A message that waits at a cut is lost with this chance in each {@link #HELD_FOR}. */
+  private final int cutLosesOneIn;
+
   Network(Scheduler scheduler) {
     this.scheduler = scheduler;
+    this.cutLosesOneIn = scheduler.oneOf(List.of(1, 20));
   }
 
   /** Returns what heals it. */
@@ -80,7 +84,7 @@ final class Network {
       if (losesOneIn == 0 || !scheduler.oneIn(losesOneIn)) {
         to.after(delayNanos(from, to.host), arrival);
       }
-    } else if (!scheduler.oneIn(20)) {
+    } else if (!scheduler.oneIn(cutLosesOneIn)) {
       scheduler.after(HELD_FOR.toNanos(), () -> send(from, to, arrival));
     }
   }

@@ -44,7 +44,9 @@ final class SharedLock {
       throw e;
     }
     holdings.add(own);
-    for (int looks = 1 + scheduler.random.nextInt(20); looks > 0; looks--) {
+    // A node that is cut off goes on, so that it is still there when another gets the lock.
+    int looks = 1 + scheduler.random.nextInt(80);
+    while (looks-- > 0 || !node.membership().isLeaseHeld()) {
       List<String> writers =
           holdings.stream().filter(Holding::mayWrite).map(one -> one.node.process().host).toList();
       if (writers.size() > 1) {
