@@ -85,18 +85,20 @@ need_packages() {
 }
 
 # compile_tests CLASS: compiles the tests unless this class of them, a path without its suffix, is newer than the sources.
+# Also writes their class path.
 compile_tests() {
-  local class=$top/target/test-classes/$1.class log
-  if [ -e "$class" ] && [ -z "$(find "$top/src" "$top/pom.xml" -newer "$class" -print -quit)" ]; then return 0; fi
+  local class=$top/target/test-classes/$1.class path=$top/target/test.classpath log
+  if [ -e "$class" ] && [ "$path" -nt "$top/pom.xml" ] && [ -z "$(find "$top/src" "$top/pom.xml" -newer "$class" -print -quit)" ]; then return 0; fi
   say "compiling the tests"
   log=$(mktemp)
-  if ! (cd "$top" && mvn -B -q -ntp -Dspotless.check.skip=true -Djacoco.skip=true test-compile) </dev/null >"$log" 2>&1; then
+  if ! (cd "$top" && mvn -B -q -ntp -Dspotless.check.skip=true -Djacoco.skip=true test-compile dependency:build-classpath) \
+    </dev/null >"$log" 2>&1; then
     cat "$log" >&2
     rm -f "$log"
     fail "the tests do not compile: see above"
   fi
   rm -f "$log"
-  touch "$class"
+  touch "$class" "$path"
 }
 
 # The processors this process may use, one a line.

@@ -138,7 +138,7 @@ SECTIONS = (
         "restart_crash": "pause after a crash, time to a fresh mount",
         "restart_small_files": "small files with `-o restart`, rate to without it",
         "restart_transfers": "transfers with `-o restart`, rate to without it",
-        "restart_holder": "memory of the holder"}),
+        "restart_holder": "memory of the watchdog"}),
     Section("rdma", "RDMA devices", {
         f"{device}_{row}": f"{device}: {text}"
         for device in ("device", "siw", "rxe")

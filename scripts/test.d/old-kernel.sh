@@ -4,11 +4,10 @@
 
 # shellcheck disable=SC2034 # test_in_guests reads the variables
 test_old_kernel() {
-  local kinds=(linux-6.1) quick=false long=false retry=false deadline=1800 properties=() wanted
+  local kinds=(linux-6.1) quick=false long=false deadline=1800 properties=() wanted
   while [[ ${1:-} == -* ]]; do
     case $1 in
       --long) long=true ;;
-      --retry) retry=true ;;
       *) usage_error "unknown argument '$1'" ;;
     esac
     shift

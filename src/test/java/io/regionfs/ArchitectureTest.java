@@ -67,7 +67,7 @@ class ArchitectureTest {
           Map.entry("posix", Set.of("model")),
           Map.entry("auth", Set.of("posix")),
           Map.entry("archive", Set.of("posix")),
-          Map.entry("rpc", Set.of("auth", "proto", "posix", "model")),
+          Map.entry("rpc", Set.of("verbs", "auth", "proto", "posix", "model")),
           Map.entry("verbs", Set.of("auth", "posix", "model")),
           Map.entry("meta", Set.of("rpc", "proto", "model")),
           Map.entry("metaserver", Set.of("auth", "meta", "rpc", "proto", "posix", "model")),
@@ -236,7 +236,8 @@ class ArchitectureTest {
                 .filter(
                     c ->
                         c.getPackageName()
-                            .matches("io.regionfs.(metaserver(.state)?|meta|delegation)"))
+                            .matches(
+                                "io.regionfs.(replication|metaserver(.state)?|cache|origin|meta|fs(.pages)?|delegation|data|placement|store.*|dataserver)"))
                 .flatMap(c -> c.getAccessesFromSelf().stream())
                 .filter(access -> direct.matcher(access.getTarget().getFullName()).matches()))
         .isEmpty();

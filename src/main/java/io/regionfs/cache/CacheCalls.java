@@ -10,14 +10,14 @@ import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.WantRange;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Answers what other hosts and commands ask about cached replicas. */
 public final class CacheCalls {
   /** Well within the deadline of a call. */
-  private static final long WANT_MILLIS = 1_000;
+  private static final Duration LONGEST_WAIT = Duration.ofSeconds(1);
 
   private final SealedFiles files;
   private final CachedReplicas cached;
@@ -46,6 +46,7 @@ public final class CacheCalls {
 
   /** Never waits for another host. Fails with an {@link FsException}, here or in the result. */
   public CompletableFuture<CacheReply> answer(CacheCall call) {
+    audit.onUse();
     CacheReply.Builder reply = CacheReply.newBuilder();
     switch (call.getCallCase()) {
       case WANT -> {
@@ -74,7 +75,7 @@ public final class CacheCalls {
           call.getEvict().getInodesList().forEach(inode -> reply.addOutcomes(evict(inode)));
       case RESTORE ->
           call.getRestore().getInodesList().stream()
-              .filter(inode -> audit.willRestore(new InodeId(inode)))
+              .filter(inode -> audit.promiseRestore(new InodeId(inode)))
               .forEach(reply::addInodes);
       case CALL_NOT_SET -> throw new FsException(Errno.EOPNOTSUPP, "an unknown call to the cache");
     }
@@ -96,10 +97,12 @@ public final class CacheCalls {
         replica.isWhole()
             ? CompletableFuture.completedFuture(null)
             : files.fetchOf(replica).need(offset, range.getLength());
-    long millis = range.getAtOnce() ? 0 : WANT_MILLIS;
-    return present
-        .handle((done, failure) -> ready(replica, failure))
-        .completeOnTimeout(CacheReply.getDefaultInstance(), millis, TimeUnit.MILLISECONDS);
+    return files
+        .environment()
+        .completeAfter(
+            present.handle((done, failure) -> ready(replica, failure)),
+            range.getAtOnce() ? Duration.ZERO : LONGEST_WAIT,
+            CacheReply.getDefaultInstance());
   }
 
   /** Always EIO: the caller would take another errno for a failure of this host itself. */

@@ -2,25 +2,27 @@ package io.regionfs.cache;
 
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CacheCall;
-import java.util.ArrayList;
-import java.util.List;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
 /**
  * Tells a host that was unmounted from one that has failed. The first keeps its files, perhaps on a
  * disk, and is probably back soon. A restore would have it drop them, and the new home might be the
  * next to be shut down. Safe for use by many threads.
+ *
+ * <p>A host is <i>expected back</i> from its farewell until it joins again, or for ten minutes.
  */
 final class Departures {
   private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(10);
-  private static final long FAREWELL_MILLIS = 1_000;
+  private static final Duration FAREWELL = Duration.ofSeconds(1);
 
+  private final Environment environment;
   private final Peers peers;
 
   /** The hosts that have cached replicas of this host's files, or once had. */
@@ -28,7 +30,8 @@ final class Departures {
 
   private final Map<NodeId, Long> leftAt = new ConcurrentHashMap<>();
 
-  Departures(Peers peers) {
+  Departures(Environment environment, Peers peers) {
+    this.environment = environment;
     this.peers = peers;
   }
 
@@ -42,21 +45,20 @@ final class Departures {
   }
 
   /** To be called while this host still has its lease. Waits a second at most. */
-  void leave(ExecutorService threads) {
-    List<Callable<Object>> farewells = new ArrayList<>();
-    for (NodeId host : watchers) {
-      CacheCall.Builder call = CacheCall.newBuilder().setLeave(peers.self().value());
-      farewells.add(Executors.callable(() -> peers.regions().tellCache(host, call)));
-    }
-    try {
-      var unused = threads.invokeAll(farewells, FAREWELL_MILLIS, TimeUnit.MILLISECONDS);
+  void leave() {
+    try (Workers farewells = new Workers(environment, "cache-leave", Integer.MAX_VALUE)) {
+      CacheCall call = CacheCall.newBuilder().setLeave(peers.self().value()).build();
+      CompletableFuture<Void> told =
+          FetchThreads.forEach(
+              watchers, host -> peers.regions().tellCache(host, call.toBuilder()), farewells);
+      boolean unused = environment.await(told, FAREWELL);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
   void left(NodeId host) {
-    leftAt.put(host, System.nanoTime());
+    leftAt.put(host, environment.nanos());
   }
 
   void joined(NodeId host) {
@@ -65,6 +67,6 @@ final class Departures {
 
   boolean isExpectedBack(NodeId host) {
     Long since = leftAt.get(host);
-    return since != null && System.nanoTime() - since < PATIENCE_NANOS;
+    return since != null && environment.nanos() - since < PATIENCE_NANOS;
   }
 }

@@ -6,13 +6,14 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.store.CachedReplica;
+import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +24,14 @@ import org.slf4j.LoggerFactory;
  * Fills one cached replica. A piece that a program or a peer needs is fetched at once. A few
  * streams fetch the others in the background, onwards from the piece that was needed last. A
  * failure ends the streams until somebody needs a piece again. Safe for use by many threads.
+ *
+ * <pre>
+ * a piece:  missing   -> under way  somebody needs it, or a stream claims it
+ *           under way -> present    its {@link Upstream} has delivered it
+ *           under way -> missing    that has failed; all who wait for it get the failure
+ * </pre>
+ *
+ * <p>The fetch ends when no piece is under way, and the replica is whole or evicted.
  */
 final class Fetch {
   private static final Logger LOG = LoggerFactory.getLogger(Fetch.class);
@@ -31,7 +40,9 @@ final class Fetch {
   private static final int STREAMS = 3;
 
   private static final int NONE = -1;
+  private static final String LEAVING = "this node is leaving the cluster";
 
+  private final Environment environment;
   private final CachedReplica replica;
   private final Upstream upstream;
   private final FetchThreads threads;
@@ -49,7 +60,13 @@ final class Fetch {
   /**
    * @param ended called, perhaps more than once, when the replica is whole or was evicted
    */
-  Fetch(CachedReplica replica, Upstream upstream, FetchThreads threads, Runnable ended) {
+  Fetch(
+      Environment environment,
+      CachedReplica replica,
+      Upstream upstream,
+      FetchThreads threads,
+      Runnable ended) {
+    this.environment = environment;
     this.replica = replica;
     this.upstream = upstream;
     this.threads = threads;
@@ -57,8 +74,8 @@ final class Fetch {
   }
 
   /** See {@link Upstream#joined}. */
-  void joined(List<CachedAt> holders) {
-    upstream.joined(holders);
+  void joined(List<CachedAt> copies) {
+    upstream.joined(copies);
   }
 
   /** Completes when the replica has the range, or was evicted. Does not wait. */
@@ -94,30 +111,18 @@ final class Fetch {
     for (int piece = replica.nextMissing(0);
         piece < replica.pieces() && !replica.isEvicted();
         piece = replica.nextMissing(piece)) {
-      await(replica.pieces() == 1 ? fetchHere(piece) : need(CachedReplica.startOf(piece), 1));
+      await(need(CachedReplica.startOf(piece), 1));
     }
-  }
-
-  /** Saves a small file the way through another thread. */
-  private CompletableFuture<Void> fetchHere(int piece) {
-    CompletableFuture<Void> claimed;
-    synchronized (this) {
-      if (underWay.containsKey(piece) || replica.has(piece)) {
-        return need(piece);
-      }
-      claimed = claim(piece);
-    }
-    fetch(piece);
-    return claimed;
   }
 
   /** Waits as long as the file's source is waited for. EINTR leaves the fetch running. */
   void await(CompletableFuture<Void> range) {
     try {
-      range.get();
+      environment.await(range);
+      range.getNow(null);
     } catch (InterruptedException e) {
       throw SealedFiles.interrupted(replica.inode(), e);
-    } catch (ExecutionException e) {
+    } catch (CompletionException e) {
       throw SealedFiles.failure(e);
     }
   }
@@ -132,8 +137,17 @@ final class Fetch {
     try {
       executor.execute(task);
     } catch (RejectedExecutionException e) {
-      throw new FsException(Errno.EIO, "this node is leaving the cluster", e);
+      throw new FsException(Errno.EIO, LEAVING, e);
     }
+  }
+
+  /** The threads are closed, so pieces that they have not begun never come. */
+  void abandon() {
+    List<CompletableFuture<Void>> pieces;
+    synchronized (this) {
+      pieces = List.copyOf(underWay.values());
+    }
+    pieces.forEach(piece -> piece.completeExceptionally(new FsException(Errno.EIO, LEAVING)));
   }
 
   /** Fetches one piece, then queues behind the streams of other files. */
@@ -186,7 +200,7 @@ final class Fetch {
     } catch (FsException e) {
       LOG.debug("File {} is not fetched: {}", replica.inode(), e.getMessage());
       failure = e;
-    } catch (RuntimeException | Error e) { // somebody may wait for the piece
+    } catch (RuntimeException | LinkageError | AssertionError | VirtualMachineError e) {
       LOG.error("Fetching file {} failed", replica.inode(), e);
       failure = e;
     }

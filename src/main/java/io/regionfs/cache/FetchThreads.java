@@ -4,19 +4,17 @@ import io.regionfs.data.IdleBuffers;
 import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.store.CachedReplica;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** The threads and buffers with which pieces are fetched. */
 final class FetchThreads implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(FetchThreads.class);
+  static final Duration CLOSING = Duration.ofSeconds(10);
   private static final int BACKGROUND_THREADS = 8;
   private static final int MOST_IDLE_BUFFERS = 24;
 
@@ -24,35 +22,30 @@ final class FetchThreads implements AutoCloseable {
    * Unbounded, because two hosts whose threads all wait for each other would stall. The threads of
    * the mounts bound what is asked for.
    */
-  private final ExecutorService demanded =
-      Executors.newCachedThreadPool(DaemonThreads.numbered("cache-fetch"));
+  private final Workers demanded;
 
-  private final ExecutorService background = DaemonThreads.pool(BACKGROUND_THREADS, "cache-fill");
-
+  private final Workers background;
   private final IdleBuffers buffers;
 
   @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
-  FetchThreads(Regions regions) {
+  FetchThreads(Environment environment, Regions regions) {
+    this.demanded = new Workers(environment, "cache-fetch", Integer.MAX_VALUE);
+    this.background = new Workers(environment, "cache-fill", BACKGROUND_THREADS);
     this.buffers =
         new IdleBuffers(() -> regions.newBuffer(CachedReplica.PIECE_BYTES), MOST_IDLE_BUFFERS);
   }
 
-  /** Interrupts the threads, and waits for them a while. */
-  static void end(ExecutorService... pools) {
-    Stream.of(pools).forEach(ExecutorService::shutdownNow);
-    try {
-      for (ExecutorService pool : pools) {
-        if (!pool.awaitTermination(10, TimeUnit.SECONDS)) {
-          LOG.warn("cached copies are still being fetched");
-        }
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+  /** Completes when the task has ended for each item. */
+  static <T> CompletableFuture<Void> forEach(
+      Collection<T> items, Consumer<T> task, Executor threads) {
+    return CompletableFuture.allOf(
+        items.stream()
+            .map(item -> CompletableFuture.runAsync(() -> task.accept(item), threads))
+            .toArray(CompletableFuture<?>[]::new));
   }
 
   /** For pieces that somebody waits for. */
-  ExecutorService demanded() {
+  Executor demanded() {
     return demanded;
   }
 
@@ -72,7 +65,9 @@ final class FetchThreads implements AutoCloseable {
 
   @Override
   public void close() {
-    end(demanded, background);
+    background.close();
+    demanded.closeAndAwait(CLOSING);
+    background.closeAndAwait(CLOSING);
     buffers.close();
   }
 }

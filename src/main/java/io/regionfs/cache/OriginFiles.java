@@ -18,6 +18,7 @@ import io.regionfs.proto.Load;
 import io.regionfs.proto.OriginRead;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -39,6 +40,7 @@ public final class OriginFiles {
   /** A running prefetch asks more often. */
   private static final long PREFETCH_NANOS = TimeUnit.SECONDS.toNanos(2);
 
+  private final Environment environment;
   private final Origins origins;
   private final Metadata metadata;
   private final CachedReplicas cached;
@@ -48,11 +50,13 @@ public final class OriginFiles {
   /** The change time of each top directory when its replicas were examined. For the audit only. */
   private Map<InodeId, Instant> examined = Map.of();
 
-  private volatile long loadsItselfUntil = System.nanoTime();
+  private volatile long loadsItselfUntil;
 
   private record Counts(LongAdder opens, LongAdder misses) {}
 
   OriginFiles(SealedFiles.Host host, SealedFiles files) {
+    this.environment = host.environment();
+    this.loadsItselfUntil = environment.nanos();
     this.origins = host.origins();
     this.metadata = host.metadata();
     this.cached = host.memory().cached();
@@ -72,25 +76,25 @@ public final class OriginFiles {
   /**
    * Reads from the origin to the start of the buffer.
    *
-   * @param since when the wait for these bytes began, by System.nanoTime
+   * @param since when the wait for these bytes began, by {@link Environment#nanos}
    */
   void readOrigin(InodeId file, long offset, int length, TransferBuffer buffer, long since) {
     origins.read(
-        file, offset, buffer.address(), length, Duration.ofNanos(System.nanoTime() - since));
+        file, offset, buffer.address(), length, Duration.ofNanos(environment.nanos() - since));
   }
 
   /** A command is about to prefetch so many bytes to this host; 0: it does not say. */
   void prefetching(long bytes) {
     if (bytes > 0 && bytes <= cached.freeBytes()) {
-      loadsItselfUntil = System.nanoTime() + PREFETCH_NANOS;
+      loadsItselfUntil = environment.nanos() + PREFETCH_NANOS;
     } else if (!couldHold(bytes)) {
-      loadsItselfUntil = System.nanoTime();
+      loadsItselfUntil = environment.nanos();
     }
   }
 
   /** Whether the keeper is asked only who has a file, and begins no replica for this host. */
   boolean loadsItself() {
-    return loadsItselfUntil - System.nanoTime() > 0;
+    return loadsItselfUntil - environment.nanos() > 0;
   }
 
   /** Whether this host could hold so many bytes, if it gave up its other replicas. */
@@ -137,9 +141,9 @@ public final class OriginFiles {
     CachedReplica own = files.begin(file, load.getTicket());
     if (own != null) {
       if (load.getTicket() != 0 && !keeps(file)) {
-        cached.loadsFromOrigin(own); // it has spilled over from its keeper, so it is no duplicate
+        cached.onLoadFromOrigin(own); // it has spilled over from its keeper, so it is no duplicate
       }
-      cached.used(own);
+      cached.onOpened(own);
       tracker.note(files.peers().own(inode, own.number()));
     }
     return tracker.join(load.getReplica());
@@ -160,7 +164,7 @@ public final class OriginFiles {
     }
     CachedReplica replica = cached.find(file);
     if (replica != null) {
-      cached.loadsFromOrigin(replica);
+      cached.onLoadFromOrigin(replica);
     }
   }
 

@@ -14,6 +14,7 @@ import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.CachedList;
 import io.regionfs.proto.Load;
 import io.regionfs.store.CachedReplica;
+import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -36,18 +37,23 @@ final class Peers {
   private static final int FILES_PER_CALL = 2_000;
   private static final long SPREAD = 0x9E3779B97F4A7C15L; // 2^64 / golden ratio
 
+  private final Environment environment;
   private final NodeId self;
   private final Metadata metadata;
   private final RemoteRegions regions;
-  private final Tracker tracker = new Tracker();
-  private final RangeWaits waits =
-      new RangeWaits((host, range) -> ask(host, CacheCall.newBuilder().setWant(range)));
+  private final Tracker tracker;
+  private final RangeWaits waits;
   private final Map<NodeId, Long> silentSince = new ConcurrentHashMap<>();
 
   /**
    * @param regions gives up after a few seconds
    */
-  Peers(NodeId self, Metadata metadata, RemoteRegions regions) {
+  Peers(Environment environment, NodeId self, Metadata metadata, RemoteRegions regions) {
+    this.environment = environment;
+    this.tracker = new Tracker(environment);
+    this.waits =
+        new RangeWaits(
+            environment, (host, range) -> ask(host, CacheCall.newBuilder().setWant(range)));
     this.self = self;
     this.metadata = metadata;
     this.regions = regions;
@@ -120,7 +126,7 @@ final class Peers {
     Load.Builder load = Load.newBuilder().setReplica(own(file, 0)).setTicket(ticket);
     try {
       return ask(host, CacheCall.newBuilder().setLoad(load)).getHoldersList().stream()
-          .filter(holder -> holder.getNode() == host.value())
+          .filter(copy -> copy.getNode() == host.value())
           .toList();
     } catch (FsException e) {
       failed(host, e);
@@ -160,13 +166,13 @@ final class Peers {
         loads
             ? CacheCall.newBuilder().setLoad(Load.newBuilder().setReplica(own).setTicket(ticket))
             : CacheCall.newBuilder().setJoin(own);
-    List<CachedAt> holders = List.of();
+    List<CachedAt> copies = List.of();
     try {
-      holders = host.equals(self) ? tracker.join(own) : ask(host, call).getHoldersList();
+      copies = host.equals(self) ? tracker.join(own) : ask(host, call).getHoldersList();
     } catch (FsException e) {
       failed(host, e);
     }
-    return others(holders, living);
+    return others(copies, living);
   }
 
   /**
@@ -175,18 +181,18 @@ final class Peers {
    */
   Map<InodeId, List<CachedAt>> joinAll(List<CachedReplica> replicas) {
     List<NodeId> living = living();
-    Map<InodeId, List<CachedAt>> holders = new HashMap<>();
+    Map<InodeId, List<CachedAt>> earlier = new HashMap<>();
     byTracker(replicas, living)
         .forEach(
             (host, own) -> {
               try {
                 List<CachedAt> named = others(joinAll(host, own), living);
-                own.forEach(one -> holders.put(new InodeId(one.getInode()), ofFile(named, one)));
+                own.forEach(one -> earlier.put(new InodeId(one.getInode()), ofFile(named, one)));
               } catch (FsException e) {
                 failed(host, e);
               }
             });
-    return holders;
+    return earlier;
   }
 
   private List<CachedAt> joinAll(NodeId host, List<CachedAt> own) {
@@ -196,12 +202,12 @@ final class Peers {
         : ask(host, CacheCall.newBuilder().setJoinAll(all)).getHoldersList();
   }
 
-  private static List<CachedAt> ofFile(List<CachedAt> holders, CachedAt file) {
-    return holders.stream().filter(one -> one.getInode() == file.getInode()).toList();
+  private static List<CachedAt> ofFile(List<CachedAt> copies, CachedAt file) {
+    return copies.stream().filter(one -> one.getInode() == file.getInode()).toList();
   }
 
-  private List<CachedAt> others(List<CachedAt> holders, List<NodeId> living) {
-    return holders.stream()
+  private List<CachedAt> others(List<CachedAt> copies, List<NodeId> living) {
+    return copies.stream()
         .filter(one -> one.getNode() != self.value() && living.contains(new NodeId(one.getNode())))
         .toList();
   }
@@ -249,7 +255,7 @@ final class Peers {
 
   boolean isSilent(NodeId host) {
     Long since = silentSince.get(host);
-    return since != null && System.nanoTime() - since < SILENCE_NANOS;
+    return since != null && environment.nanos() - since < SILENCE_NANOS;
   }
 
   /** The caller goes on without the host. An interrupt is thrown again. */
@@ -258,7 +264,7 @@ final class Peers {
       throw failure;
     }
     if (failure.errno() == Errno.ETIMEDOUT) {
-      silentSince.put(host, System.nanoTime());
+      silentSince.put(host, environment.nanos());
     }
     LOG.debug("Going on without node {}: {}", host, failure.getMessage());
   }

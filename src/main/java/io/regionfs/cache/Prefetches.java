@@ -1,6 +1,5 @@
 package io.regionfs.cache;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -13,7 +12,9 @@ import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.Prefetch;
 import io.regionfs.store.CachedReplica;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -21,8 +22,8 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,6 +31,13 @@ import org.slf4j.LoggerFactory;
 /**
  * Fetches files because a command asks for it. The command repeats its question until each file is
  * finished. A file for which it has stopped asking is not begun. Safe for use by many threads.
+ *
+ * <pre>
+ * a file:  unknown -> queued     the command asks for it
+ *          queued  -> loading    at this host; for a file of a cache else at its keeper, or any host
+ *          loading -> finished   with its size or an error
+ *          any     -> unknown    the command has not asked for 15 s
+ * </pre>
  */
 final class Prefetches implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Prefetches.class);
@@ -40,12 +48,13 @@ final class Prefetches implements AutoCloseable {
   /** For how many small files of a cache the keepers are asked at once. */
   private static final int JOINED_TOGETHER = 64;
 
-  private static final long ANSWER_MILLIS = 500;
+  private static final Duration ANSWER = Duration.ofMillis(500);
   private static final long ABANDONED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
+  private final Environment environment;
   private final Metadata metadata;
   private final SealedFiles files;
-  private final ExecutorService threads = DaemonThreads.pool(THREADS, "cache-prefetch");
+  private final Workers threads;
   private final Map<Key, Task> tasks = new ConcurrentHashMap<>();
 
   /** The tickets of the prefetches that are larger than this host. */
@@ -58,7 +67,9 @@ final class Prefetches implements AutoCloseable {
 
   private record Key(long ticket, InodeId inode) {}
 
-  Prefetches(Metadata metadata, SealedFiles files) {
+  Prefetches(Environment environment, Metadata metadata, SealedFiles files) {
+    this.environment = environment;
+    this.threads = new Workers(environment, "cache-prefetch", THREADS);
     this.metadata = metadata;
     this.files = files;
   }
@@ -76,7 +87,7 @@ final class Prefetches implements AutoCloseable {
                 added.add(new Task(key));
                 return added.get(added.size() - 1);
               });
-      task.askedNanos = System.nanoTime();
+      task.askedNanos = environment.nanos();
       asked.add(task);
     }
     if (!files.origins().couldHold(prefetch.getBytesLeft())) {
@@ -85,9 +96,10 @@ final class Prefetches implements AutoCloseable {
     for (int from = 0; from < added.size(); from += JOINED_TOGETHER) {
       new Batch(added.subList(from, Math.min(added.size(), from + JOINED_TOGETHER))).start();
     }
-    return CompletableFuture.allOf(
-            asked.stream().map(task -> task.outcome).toArray(CompletableFuture<?>[]::new))
-        .completeOnTimeout(null, ANSWER_MILLIS, TimeUnit.MILLISECONDS)
+    CompletableFuture<?>[] outcomes =
+        asked.stream().map(task -> task.outcome).toArray(CompletableFuture<?>[]::new);
+    return environment
+        .completeAfter(CompletableFuture.allOf(outcomes).thenApply(all -> true), ANSWER, false)
         .thenApply(
             done ->
                 CacheReply.newBuilder()
@@ -95,8 +107,12 @@ final class Prefetches implements AutoCloseable {
                     .build());
   }
 
+  boolean isEmpty() {
+    return tasks.isEmpty();
+  }
+
   void forgetAbandoned() {
-    tasks.values().removeIf(task -> System.nanoTime() - task.askedNanos > ABANDONED_NANOS);
+    tasks.values().removeIf(task -> environment.nanos() - task.askedNanos > ABANDONED_NANOS);
     tooLarge.removeIf(this::isOver);
     refused.keySet().removeIf(host -> isOver(host.ticket));
   }
@@ -107,14 +123,14 @@ final class Prefetches implements AutoCloseable {
 
   @Override
   public void close() {
-    FetchThreads.end(threads);
+    threads.closeAndAwait(FetchThreads.CLOSING);
   }
 
   /** Tasks whose first one asks the keepers for all that this host will load itself. */
   private final class Batch {
     private final List<Task> members;
 
-    @GuardedBy("this")
+    private final Lock joining = environment.newLock();
     private boolean joined;
 
     Batch(List<Task> members) {
@@ -127,18 +143,19 @@ final class Prefetches implements AutoCloseable {
       }
     }
 
-    synchronized void join() {
-      boolean first = !joined;
-      joined = true;
-      if (!first || !files.origins().loadsItself()) {
-        return;
-      }
+    void join() {
+      joining.lock();
       try {
+        boolean first = !joined;
+        joined = true;
+        if (!first || !files.origins().loadsItself()) {
+          return;
+        }
         List<CachedReplica> begun =
             members.stream().map(Task::beginIfSmall).filter(Objects::nonNull).toList();
-        Map<InodeId, List<CachedAt>> holders = files.peers().joinAll(begun);
+        Map<InodeId, List<CachedAt>> earlier = files.peers().joinAll(begun);
         for (CachedReplica replica : begun) {
-          List<CachedAt> named = holders.get(replica.inode());
+          List<CachedAt> named = earlier.get(replica.inode());
           if (named != null) {
             files.fetchOf(replica).joined(named);
           }
@@ -148,6 +165,8 @@ final class Prefetches implements AutoCloseable {
           throw e;
         }
         LOG.debug("Each file asks its keeper itself: {}", e.getMessage());
+      } finally {
+        joining.unlock();
       }
     }
   }
@@ -155,7 +174,7 @@ final class Prefetches implements AutoCloseable {
   private final class Task {
     private final Key key;
     private final CompletableFuture<CacheOutcome> outcome = new CompletableFuture<>();
-    private volatile long askedNanos = System.nanoTime();
+    private volatile long askedNanos = environment.nanos();
     private volatile @Nullable CachedReplica replica;
 
     Task(Key key) {
@@ -194,7 +213,7 @@ final class Prefetches implements AutoCloseable {
 
     /** Returns the file's size, or 0 if only another host has it. */
     private long fetch(Batch batch) {
-      if (System.nanoTime() - askedNanos > ABANDONED_NANOS) {
+      if (environment.nanos() - askedNanos > ABANDONED_NANOS) {
         CachedReplica begun = replica;
         if (begun != null) {
           begun.evictIfEmpty();
@@ -216,13 +235,13 @@ final class Prefetches implements AutoCloseable {
         batch.join();
       }
       boolean leftToKeeper = tooLarge.contains(key.ticket) && files.origins().leavesToKeeper(file);
-      if (leftToKeeper && isLoadedElsewhere(file)) {
+      if (leftToKeeper && loadElsewhere(file)) {
         return 0;
       }
-      if (isLoadedHere(file)) {
+      if (loadHere(file)) {
         return file.size();
       }
-      if ((leftToKeeper || !isLoadedElsewhere(file)) && !isSpilledOver(file)) {
+      if ((leftToKeeper || !loadElsewhere(file)) && !spillOver(file)) {
         throw new FsException(
             Errno.ENOSPC,
             "the host has no free memory for it: remove files, or give it more --memory");
@@ -230,7 +249,8 @@ final class Prefetches implements AutoCloseable {
       return 0;
     }
 
-    private boolean isLoadedHere(Attributes file) {
+    /** Returns false if this host has no room. */
+    private boolean loadHere(Attributes file) {
       CachedReplica filling = replica;
       if (filling == null || filling.isEvicted()) {
         filling = files.begin(file, key.ticket);
@@ -243,24 +263,24 @@ final class Prefetches implements AutoCloseable {
     }
 
     /** A cache may be larger than one host. What counts is that its files leave the origin. */
-    private boolean isLoadedElsewhere(Attributes file) {
+    private boolean loadElsewhere(Attributes file) {
       try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
         return file.hasOrigin() && upstream.awaitPeer();
       }
     }
 
     /** Keepers get their files by their total memory, so one may be full while others are not. */
-    private boolean isSpilledOver(Attributes file) {
+    private boolean spillOver(Attributes file) {
       for (NodeId host :
           file.hasOrigin() ? files.peers().spares(file.inode()) : List.<NodeId>of()) {
         HostOf asked = new HostOf(key.ticket, host);
         if (file.size() >= refused.getOrDefault(asked, Long.MAX_VALUE)) {
           continue;
         }
-        List<CachedAt> holders = files.peers().loadAt(host, file.inode(), key.ticket);
-        if (!holders.isEmpty()) {
+        List<CachedAt> copies = files.peers().loadAt(host, file.inode(), key.ticket);
+        if (!copies.isEmpty()) {
           try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
-            upstream.joined(holders);
+            upstream.joined(copies);
             return upstream.awaitPeer();
           }
         }

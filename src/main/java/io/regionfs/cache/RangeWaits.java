@@ -4,10 +4,12 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.WantRange;
+import io.regionfs.threads.Environment;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.Lock;
 import java.util.function.BiFunction;
 
 /**
@@ -22,10 +24,12 @@ final class RangeWaits {
   private static final long SHORTEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
+  private final Environment environment;
   private final BiFunction<NodeId, WantRange, CacheReply> call;
-  private final Map<NodeId, Semaphore> places = new ConcurrentHashMap<>();
+  private final Map<NodeId, Places> places = new ConcurrentHashMap<>();
 
-  RangeWaits(BiFunction<NodeId, WantRange, CacheReply> call) {
+  RangeWaits(Environment environment, BiFunction<NodeId, WantRange, CacheReply> call) {
+    this.environment = environment;
     this.call = call;
   }
 
@@ -36,22 +40,55 @@ final class RangeWaits {
    */
   CacheReply ask(WantRange range, long waitedNanos) {
     NodeId host = new NodeId(range.getReplica().getNode());
-    Semaphore free = places.computeIfAbsent(host, key -> new Semaphore(MOST_WAITING, true));
-    if (!free.tryAcquire()) {
-      CacheReply now = call.apply(host, range.toBuilder().setAtOnce(true).build());
-      long pause = Math.min(SHORTEST_PAUSE_NANOS + waitedNanos / 2, LONGEST_PAUSE_NANOS);
-      try {
-        if (now.getReady() || !free.tryAcquire(pause, TimeUnit.NANOSECONDS)) {
+    Places free = places.computeIfAbsent(host, key -> new Places());
+    try {
+      if (!free.take(0)) {
+        CacheReply now = call.apply(host, range.toBuilder().setAtOnce(true).build());
+        long pause = Math.min(SHORTEST_PAUSE_NANOS + waitedNanos / 2, LONGEST_PAUSE_NANOS);
+        if (now.getReady() || !free.take(pause)) {
           return now;
         }
-      } catch (InterruptedException e) {
-        throw SealedFiles.interrupted(new InodeId(range.getReplica().getInode()), e);
       }
+    } catch (InterruptedException e) {
+      throw SealedFiles.interrupted(new InodeId(range.getReplica().getInode()), e);
     }
     try {
       return call.apply(host, range);
     } finally {
-      free.release();
+      free.giveBack();
+    }
+  }
+
+  /** For the calls that wait at one peer. */
+  private final class Places {
+    private final Lock lock = environment.newLock();
+    private final Condition freed = lock.newCondition();
+    private int taken;
+
+    /** Returns false if none is free within this time. */
+    boolean take(long nanos) throws InterruptedException {
+      lock.lock();
+      try {
+        for (long left = nanos; taken == MOST_WAITING; left = freed.awaitNanos(left)) {
+          if (left <= 0) {
+            return false;
+          }
+        }
+        taken++;
+        return true;
+      } finally {
+        lock.unlock();
+      }
+    }
+
+    void giveBack() {
+      lock.lock();
+      try {
+        taken--;
+        freed.signal();
+      } finally {
+        lock.unlock();
+      }
     }
   }
 }

@@ -9,23 +9,21 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.DeferredTask;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -33,8 +31,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compares this host's cached replicas with their files: every few seconds, when a host has ended,
- * and when a reader has found a file lost. A round
+ * Compares this host's cached replicas with their files: every few seconds while it has any, when a
+ * host has ended, and when a reader has found a file lost. A round
  *
  * <ol>
  *   <li>holds the whole replicas of files whose hosts have ended, so that they are not evicted,
@@ -45,7 +43,10 @@ import org.slf4j.LoggerFactory;
  */
 final class ReplicaAudit implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaAudit.class);
-  private static final long TICK_MILLIS = 200;
+
+  /** So that one run serves the events of many files. */
+  private static final Duration SOON = Duration.ofMillis(200);
+
   private static final long SHORTEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
   private static final long LONGEST_PAUSE_NANOS = Tracker.MEMORY.dividedBy(3).toNanos();
 
@@ -54,49 +55,53 @@ final class ReplicaAudit implements AutoCloseable {
 
   private static final int THREADS = 8;
 
+  private final Environment environment;
   private final MetadataClient metadata;
   private final CachedReplicas cached;
   private final SealedFiles files;
   private final Peers peers;
   private final Departures departures;
   private final Restores restores;
-  private final AtomicBoolean urgent = new AtomicBoolean();
-  private final ExecutorService workers = DaemonThreads.pool(THREADS, "cache-restore");
+  private final Workers workers;
+  private final DeferredTask round;
 
-  /** One watches the hosts, also while the other is in a long round. */
-  private final ScheduledExecutorService timers =
-      Executors.newScheduledThreadPool(2, DaemonThreads.numbered("cache-audit"));
+  /** Also runs during a long round. */
+  private final DeferredTask hostCheck;
 
-  /** Only for {@link #watchHosts}. */
+  /** Only for {@link #checkHosts}. */
   private Set<NodeId> living = Set.of();
 
-  /** Only for {@link #auditIfDue}. */
-  private long dueNanos = System.nanoTime() + SHORTEST_PAUSE_NANOS;
+  private volatile Duration pause = Duration.ofNanos(SHORTEST_PAUSE_NANOS);
 
   ReplicaAudit(SealedFiles.Host host, SealedFiles files) {
+    this.environment = host.environment();
     this.metadata = host.metadata();
     this.cached = host.memory().cached();
     this.files = files;
     this.peers = files.peers();
-    this.departures = new Departures(peers);
+    this.departures = new Departures(environment, peers);
     this.restores = new Restores(host, peers, departures);
+    this.workers = new Workers(environment, "cache-restore", THREADS);
+    this.round = new DeferredTask(environment, "cache-audit", () -> logged(this::runRound));
+    this.hostCheck = new DeferredTask(environment, "cache-hosts", () -> logged(this::checkHosts));
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // the tasks report their own failures
-  void start() {
-    for (Runnable task : List.<Runnable>of(this::watchHosts, this::auditIfDue)) {
-      timers.scheduleWithFixedDelay(
-          () -> logged(task), TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
-    }
+  /** Something may be left for {@link SealedFiles#sweep}. */
+  void onUse() {
+    round.runWithin(pause);
+  }
+
+  void onReplicaBegun() {
+    onUse();
+    hostCheck.runWithin(SOON);
+  }
+
+  void onNodesChanged() {
+    hostCheck.runWithin(Duration.ZERO);
   }
 
   Departures departures() {
     return departures;
-  }
-
-  /** See {@link Departures#leave}. */
-  void leave() {
-    departures.leave(files.demanded());
   }
 
   private static void logged(Runnable task) {
@@ -109,7 +114,7 @@ final class ReplicaAudit implements AutoCloseable {
     }
   }
 
-  private void watchHosts() {
+  private void checkHosts() {
     if (cached.all().isEmpty()) {
       return;
     }
@@ -124,7 +129,7 @@ final class ReplicaAudit implements AutoCloseable {
       }
       living = now;
       cached.all().forEach(replica -> holdUnless(now::contains, replica));
-      urgent.set(true);
+      round.runWithin(SOON);
     }
   }
 
@@ -141,8 +146,8 @@ final class ReplicaAudit implements AutoCloseable {
     }
   }
 
-  /** Another host has found the file lost. */
-  boolean willRestore(InodeId inode) {
+  /** Another host has found the file lost. Returns whether this host takes care of it. */
+  boolean promiseRestore(InodeId inode) {
     CachedReplica replica = cached.find(inode);
     if (replica == null
         || replica.file().hasOrigin()
@@ -152,37 +157,41 @@ final class ReplicaAudit implements AutoCloseable {
     }
     replica.setLastCopy(true);
     restores.demand(replica);
-    urgent.set(true);
+    round.runWithin(SOON);
     return !replica.isEvicted();
   }
 
-  private void auditIfDue() {
-    long start = System.nanoTime();
-    if (!urgent.getAndSet(false) && start - dueNanos < 0) {
-      return;
-    }
+  private void runRound() {
+    long start = environment.nanos();
+    boolean leftOver = true;
     try {
-      files.sweep();
+      leftOver = files.sweep();
       if (!cached.all().isEmpty()) {
+        hostCheck.runWithin(Duration.ZERO); // the service may not have answered the last one
         audit(List.copyOf(cached.all()));
       }
     } finally {
-      long pause = Math.max(SHORTEST_PAUSE_NANOS, IDLE_FACTOR * (System.nanoTime() - start));
-      dueNanos = System.nanoTime() + Math.min(pause, LONGEST_PAUSE_NANOS);
+      long nanos = Math.max(SHORTEST_PAUSE_NANOS, IDLE_FACTOR * (environment.nanos() - start));
+      pause = Duration.ofNanos(Math.min(nanos, LONGEST_PAUSE_NANOS));
+      if (leftOver || !cached.all().isEmpty()) {
+        round.runWithin(pause);
+      }
     }
   }
 
   private void audit(List<CachedReplica> replicas) {
     peers.announce(replicas.stream().filter(CachedReplica::isWhole).toList());
     Set<CachedReplica> lost = ConcurrentHashMap.newKeySet();
-    forEach(suspects(replicas), replica -> examine(replica, lost));
-    lost.removeIf(restores::awaitsHosts);
-    forEach(restores.leftToThisHost(lost), restores::restore);
+    Set<CachedReplica> suspects = suspects(replicas);
+    forEach(suspects, replica -> examine(replica, lost));
+    suspects.retainAll(lost);
+    suspects.removeIf(replica -> !restores.takeDemand(replica) && restores.awaitsHosts(replica));
+    forEach(restores.leftToThisHost(suspects), restores::restore);
   }
 
   /** Those whose file may be removed, moved or lost. */
   private Set<CachedReplica> suspects(List<CachedReplica> replicas) {
-    Set<CachedReplica> suspects = new HashSet<>(files.origins().suspects(replicas));
+    Set<CachedReplica> suspects = new LinkedHashSet<>(files.origins().suspects(replicas));
     Map<NodeId, List<InodeId>> byPrimary = new HashMap<>();
     for (CachedReplica replica : replicas) {
       if (replica.isLastCopy() || files.needsNoReplica(replica.file())) {
@@ -230,12 +239,9 @@ final class ReplicaAudit implements AutoCloseable {
   }
 
   private void forEach(Collection<CachedReplica> replicas, Consumer<CachedReplica> task) {
-    List<Callable<Object>> tasks =
-        replicas.stream()
-            .map(replica -> Executors.callable(() -> logged(() -> task.accept(replica))))
-            .toList();
     try {
-      var unused = workers.invokeAll(tasks);
+      environment.await(
+          FetchThreads.forEach(replicas, replica -> logged(() -> task.accept(replica)), workers));
     } catch (InterruptedException | RejectedExecutionException e) {
       throw new FsException(Errno.EINTR, "this node is leaving", e);
     }
@@ -243,6 +249,8 @@ final class ReplicaAudit implements AutoCloseable {
 
   @Override
   public void close() {
-    FetchThreads.end(timers, workers);
+    hostCheck.close();
+    round.close();
+    workers.closeAndAwait(FetchThreads.CLOSING);
   }
 }

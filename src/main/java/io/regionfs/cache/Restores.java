@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.WeakHashMap;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -30,6 +31,14 @@ import org.slf4j.LoggerFactory;
 /**
  * Makes this host the home of sealed files that their own hosts have lost. It copies the cached
  * replica into a region first, and changes the layout afterwards. Safe for use by many threads.
+ *
+ * <pre>
+ * whole     -> last copy  the file's hosts have ended, or lack its bytes; it is not evicted now
+ * last copy -> whole      the hosts are back with the bytes
+ * last copy -> region     no host with a lower number restores it, and the service takes the layout;
+ *                         after an orderly unmount of its hosts, only once a reader has asked
+ * last copy -> failed     the audit tries again; other hosts do not leave the file to this one
+ * </pre>
  */
 final class Restores {
   private static final Logger LOG = LoggerFactory.getLogger(Restores.class);
@@ -44,7 +53,7 @@ final class Restores {
   private final Regions regions;
   private final Peers peers;
   private final Departures departures;
-  private final Object large = new Object();
+  private final Lock large;
 
   /** This host tries these again, but nobody should wait for that. */
   private final Set<CachedReplica> failed = weakSet();
@@ -53,6 +62,7 @@ final class Restores {
   private final Set<CachedReplica> demanded = weakSet();
 
   Restores(SealedFiles.Host host, Peers peers, Departures departures) {
+    this.large = host.environment().newLock();
     this.departures = departures;
     this.self = host.self();
     this.metadata = host.metadata();
@@ -100,14 +110,18 @@ final class Restores {
     demanded.add(replica);
   }
 
+  /** Returns whether somebody has asked for the file since the last call. */
+  boolean takeDemand(CachedReplica replica) {
+    return demanded.remove(replica);
+  }
+
   /** Whether a lost file is left to its hosts, which were only unmounted. Its replicas serve it. */
   boolean awaitsHosts(CachedReplica replica) {
     List<ReplicaSet> away =
         replica.file().layout().parts().stream()
             .filter(part -> part.upToDate().stream().noneMatch(metadata::isAlive))
             .toList();
-    return !demanded.remove(replica)
-        && !away.isEmpty()
+    return !away.isEmpty()
         && away.stream()
             .allMatch(part -> part.upToDate().stream().anyMatch(departures::isExpectedBack));
   }
@@ -142,14 +156,12 @@ final class Restores {
    * @param replica is whole, and held as the last copy
    */
   void restore(CachedReplica replica) {
+    boolean alone = replica.bytes() > LARGE_BYTES;
+    if (alone) {
+      large.lock();
+    }
     try {
-      if (replica.bytes() > LARGE_BYTES) {
-        synchronized (large) {
-          restoreIfLost(replica);
-        }
-      } else {
-        restoreIfLost(replica);
-      }
+      restoreIfLost(replica);
     } catch (FsException e) {
       boolean overtaken = e.errno() == Errno.ESTALE || e.errno() == Errno.ENOENT;
       if (!overtaken && failed.add(replica)) {
@@ -157,6 +169,10 @@ final class Restores {
             "File {} is lost but for cached copies, and this host cannot become its home yet: {}",
             replica.inode(),
             e.getMessage());
+      }
+    } finally {
+      if (alone) {
+        large.unlock();
       }
     }
   }

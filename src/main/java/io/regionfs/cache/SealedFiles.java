@@ -18,12 +18,12 @@ import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
+import io.regionfs.threads.Environment;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -32,13 +32,17 @@ import org.jspecify.annotations.Nullable;
  * CacheCalls} answers other hosts. Safe for use by many threads.
  */
 public final class SealedFiles implements SealedCache, AutoCloseable {
+  private final Environment environment;
   private final LentMemory memory;
   private final CachedReplicas cached;
   private final Regions regions;
   private final Peers peers;
   private final boolean lends;
   private final FetchThreads threads;
-  private final Map<CachedReplica, Fetch> fetches = new ConcurrentHashMap<>();
+
+  /** By the numbers of their replicas. */
+  private final Map<Long, Fetch> fetches = new ConcurrentHashMap<>();
+
   private final ReplicaAudit audit;
   private final Prefetches prefetches;
   private final CacheCalls calls;
@@ -59,20 +63,25 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
       Regions regions,
       RemoteRegions peers,
       Origins origins,
-      boolean lends) {}
+      boolean lends) {
+    Environment environment() {
+      return memory.environment();
+    }
+  }
 
   public SealedFiles(Host host) {
+    this.environment = host.environment();
     this.memory = host.memory;
     this.cached = memory.cached();
     this.regions = host.regions;
     this.lends = host.lends;
-    this.peers = new Peers(host.self, host.metadata, host.peers);
-    this.threads = new FetchThreads(regions);
+    this.peers = new Peers(environment, host.self, host.metadata, host.peers);
+    this.threads = new FetchThreads(environment, regions);
     this.origins = new OriginFiles(host, this);
     this.audit = new ReplicaAudit(host, this);
-    this.prefetches = new Prefetches(host.metadata, this);
+    this.prefetches = new Prefetches(environment, host.metadata, this);
     this.calls = new CacheCalls(this, cached, audit, prefetches);
-    audit.start();
+    host.metadata.whenNodesChange(audit::onNodesChanged);
   }
 
   public CacheCalls calls() {
@@ -84,11 +93,19 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   }
 
   void withBuffer(Consumer<TransferBuffer> use) {
-    threads.withBuffer(use);
+    try {
+      threads.withBuffer(use);
+    } finally {
+      audit.onUse();
+    }
+  }
+
+  Environment environment() {
+    return environment;
   }
 
   /** For work that somebody waits for. */
-  ExecutorService demanded() {
+  Executor demanded() {
     return threads.demanded();
   }
 
@@ -140,30 +157,36 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
 
   /** As {@link CachedReplicas#findOrCreate}. Its bytes come when its {@link Fetch} is asked. */
   @Nullable CachedReplica begin(Attributes file, long ticket) {
-    return lends && !memory.isDraining()
-        ? cached.findOrCreate(file, ticket, file.hasOrigin() ? origins.describe(file) : null)
-        : null;
+    if (!lends || memory.isDraining()) {
+      return null;
+    }
+    CachedReplica replica =
+        cached.findOrCreate(file, ticket, file.hasOrigin() ? origins.describe(file) : null);
+    audit.onReplicaBegun();
+    return replica;
   }
 
   Fetch fetchOf(CachedReplica replica) {
     return fetches.computeIfAbsent(
-        replica,
+        replica.number(),
         key ->
             new Fetch(
+                environment,
                 replica,
                 new Upstream(this, replica.file(), replica.number(), replica.ticket()),
                 threads,
-                () -> fetches.remove(replica)));
+                () -> fetches.remove(key)));
   }
 
-  /** Frees what finished fetches and silent hosts have left. */
-  void sweep() {
+  /** Frees what finished fetches and silent hosts have left. Returns whether more is to come. */
+  boolean sweep() {
     fetches.values().forEach(Fetch::endIfOver);
     if (fetches.isEmpty()) {
       threads.freeBuffers();
     }
     prefetches.forgetAbandoned();
     peers.tracker().forgetSilent();
+    return !fetches.isEmpty() || !prefetches.isEmpty() || !peers.tracker().isEmpty();
   }
 
   static FsException interrupted(InodeId file, InterruptedException e) {
@@ -171,9 +194,8 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   }
 
   /** What the caller throws for the failure of another thread. */
-  static FsException failure(Throwable thrown) {
-    boolean wrapped = thrown instanceof ExecutionException || thrown instanceof CompletionException;
-    Throwable cause = wrapped ? thrown.getCause() : thrown;
+  static FsException failure(CompletionException thrown) {
+    Throwable cause = thrown.getCause();
     return cause instanceof FsException e && e.errno() != Errno.EINTR
         ? new FsException(e.errno(), e.detail(), e)
         : new FsException(Errno.EIO, "the fetch has ended: " + cause, thrown);
@@ -181,7 +203,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
 
   /** Tells the hosts that cache this host's files that it ends in order, before its lease does. */
   public void leave() {
-    audit.leave();
+    audit.departures().leave();
   }
 
   @Override
@@ -189,5 +211,6 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     audit.close();
     prefetches.close();
     threads.close();
+    fetches.values().forEach(Fetch::abandon);
   }
 }

@@ -28,17 +28,18 @@ final class SealedRegion extends ReadOnlyRegion {
   /** Whether this open has been counted, and has had its chance of a replica. */
   private volatile boolean begun;
 
-  private volatile long triedNanos = System.nanoTime();
+  private volatile long triedNanos;
 
   SealedRegion(SealedFiles files, CachedReplicas cached, Attributes file) {
     super(file);
     this.files = files;
     this.cached = cached;
     this.file = file;
+    this.triedNanos = files.environment().nanos();
     this.upstream = new Upstream(files, file, 0, 0);
     CachedReplica replica = cached.find(file.inode());
     if (replica != null) {
-      cached.used(replica);
+      cached.onOpened(replica);
     }
     if (replica != null && replica.isWhole()) {
       begun = true;
@@ -80,7 +81,8 @@ final class SealedRegion extends ReadOnlyRegion {
   /** Returns the replica once it has the range, or was evicted; null if this host gets none. */
   private @Nullable CachedReplica fetched(long offset, int length) {
     if (!begun) {
-      begin();
+      var unused = files.begin(file, 0);
+      countMiss();
     }
     CachedReplica replica = cached.find(file.inode());
     if (replica == null && file.hasOrigin()) {
@@ -98,17 +100,16 @@ final class SealedRegion extends ReadOnlyRegion {
    * or after a while. Two files that do not fit together must not evict each other with each read.
    */
   private @Nullable CachedReplica beginAgain(long offset) {
-    if (offset != 0 && System.nanoTime() - triedNanos < RELOAD_NANOS) {
+    if (offset != 0 && files.environment().nanos() - triedNanos < RELOAD_NANOS) {
       return null;
     }
-    triedNanos = System.nanoTime();
+    triedNanos = files.environment().nanos();
     return files.begin(file, 0);
   }
 
-  private synchronized void begin() {
+  private synchronized void countMiss() {
     if (!begun) {
       cached.counts().misses().increment();
-      var unused = files.begin(file, 0);
       begun = true;
     }
   }

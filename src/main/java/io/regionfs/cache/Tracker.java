@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CachedAt;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,13 +25,18 @@ final class Tracker {
   /** For each of several files, so that the answer fits into one message. */
   private static final int FEW_NAMED = 4;
 
-  private record Holder(CachedAt replica, long heardNanos) {}
+  private record Heard(CachedAt replica, long heardNanos) {}
 
-  private final Map<Long, List<Holder>> holders = new ConcurrentHashMap<>();
+  private final Environment environment;
+  private final Map<Long, List<Heard>> chains = new ConcurrentHashMap<>();
+
+  Tracker(Environment environment) {
+    this.environment = environment;
+  }
 
   /** As {@code CacheCall.join}. */
   synchronized List<CachedAt> join(CachedAt replica) {
-    List<Holder> all = holders.getOrDefault(replica.getInode(), List.of());
+    List<Heard> all = chains.getOrDefault(replica.getInode(), List.of());
     int earlier = replica.getNumber() == 0 ? all.size() : note(replica);
     List<CachedAt> named = new ArrayList<>();
     for (int i = earlier - 1; i >= 0 && named.size() < MOST_NAMED; i--) {
@@ -49,40 +55,44 @@ final class Tracker {
     return named;
   }
 
-  /** Returns the holder's place in the order. */
+  /** Returns the replica's place in the order. */
   @CanIgnoreReturnValue
   synchronized int note(CachedAt replica) {
-    List<Holder> all = holders.computeIfAbsent(replica.getInode(), inode -> new ArrayList<>(2));
-    Holder heard = new Holder(replica, System.nanoTime());
+    List<Heard> all = chains.computeIfAbsent(replica.getInode(), inode -> new ArrayList<>(2));
+    Heard heard = new Heard(replica, environment.nanos());
     for (int i = 0; i < all.size(); i++) {
       if (all.get(i).replica.equals(replica)) {
         all.set(i, heard);
         return i;
       }
     }
-    all.removeIf(holder -> holder.replica.getNode() == replica.getNode());
+    all.removeIf(one -> one.replica.getNode() == replica.getNode());
     all.add(heard);
     return all.size() - 1;
   }
 
   /** Whether another host than this one may have a replica. */
   synchronized boolean knowsOther(InodeId file, NodeId host) {
-    List<Holder> all = holders.get(file.value());
-    return all != null && all.stream().anyMatch(holder -> holder.replica.getNode() != host.value());
+    List<Heard> all = chains.get(file.value());
+    return all != null && all.stream().anyMatch(one -> one.replica.getNode() != host.value());
+  }
+
+  boolean isEmpty() {
+    return chains.isEmpty();
   }
 
   void forgetSilent() {
-    for (long inode : holders.keySet()) {
+    for (long inode : chains.keySet()) {
       forgetSilent(inode);
     }
   }
 
   private synchronized void forgetSilent(long inode) {
-    long now = System.nanoTime();
-    holders.computeIfPresent(
+    long now = environment.nanos();
+    chains.computeIfPresent(
         inode,
         (key, all) -> {
-          all.removeIf(holder -> now - holder.heardNanos > MEMORY.toNanos());
+          all.removeIf(one -> now - one.heardNanos > MEMORY.toNanos());
           return all.isEmpty() ? null : all;
         });
   }

@@ -12,6 +12,7 @@ import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.WantRange;
 import io.regionfs.store.CachedReplica;
+import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -20,7 +21,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,13 +35,14 @@ final class Upstream implements AutoCloseable {
   /** A peer may take this long to get a range itself. */
   private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(20);
 
+  private final Environment environment;
   private final SealedFiles files;
   private final Peers peers;
   private final Attributes file;
   private final long number;
   private final long ticket;
   private final AtomicBoolean loading = new AtomicBoolean();
-  private final ReentrantLock joining = new ReentrantLock();
+  private final Lock joining;
 
   /** Null until the tracker was asked. */
   private volatile @Nullable Queue<Peer> candidates;
@@ -52,6 +54,8 @@ final class Upstream implements AutoCloseable {
    * @param ticket of the prefetch that has asked for the file; 0: none has
    */
   Upstream(SealedFiles files, Attributes file, long number, long ticket) {
+    this.environment = files.environment();
+    this.joining = environment.newLock();
     this.ticket = ticket;
     this.files = files;
     this.peers = files.peers();
@@ -61,7 +65,7 @@ final class Upstream implements AutoCloseable {
 
   /** Reads a range within the file to the start of the buffer. */
   void read(long offset, int length, TransferBuffer buffer) {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     Queue<Peer> left = candidates();
     for (Peer peer = left.peek(); peer != null; peer = left.peek()) {
       try {
@@ -91,7 +95,7 @@ final class Upstream implements AutoCloseable {
     for (Peer peer : candidates()) {
       try {
         for (long offset = 0; offset < file.size(); offset += CachedReplica.PIECE_BYTES) {
-          peer.await(offset, 1, System.nanoTime());
+          peer.await(offset, 1, environment.nanos());
         }
         return true;
       } catch (FsException e) {
@@ -113,12 +117,12 @@ final class Upstream implements AutoCloseable {
     return true;
   }
 
-  /** The tracker has been asked for several files at once, and has named these holders. */
-  void joined(List<CachedAt> holders) {
+  /** The tracker has been asked for several files at once, and has named these copies. */
+  void joined(List<CachedAt> copies) {
     if (joining.tryLock()) { // or else another thread is asking
       try {
         if (candidates == null) {
-          candidates = queueOf(holders);
+          candidates = queueOf(copies);
         }
       } finally {
         joining.unlock();
@@ -126,9 +130,9 @@ final class Upstream implements AutoCloseable {
     }
   }
 
-  private Queue<Peer> queueOf(List<CachedAt> holders) {
+  private Queue<Peer> queueOf(List<CachedAt> copies) {
     Queue<Peer> queue = new ConcurrentLinkedQueue<>();
-    holders.forEach(holder -> queue.add(new Peer(holder)));
+    copies.forEach(copy -> queue.add(new Peer(copy)));
     return queue;
   }
 
@@ -159,11 +163,11 @@ final class Upstream implements AutoCloseable {
       return List.of();
     }
     boolean keeperLoads = file.hasOrigin() && (number == 0 || !files.origins().loadsItself());
-    List<CachedAt> holders = new ArrayList<>(peers.join(file, number, ticket, keeperLoads));
-    if (number == 0) {
-      Collections.shuffle(holders); // it is no link of the chain, so all would take the same
+    List<CachedAt> copies = new ArrayList<>(peers.join(file, number, ticket, keeperLoads));
+    if (number == 0 && copies.size() > 1) { // it is no link of the chain: all would take the same
+      Collections.rotate(copies, environment.random().nextInt(copies.size()));
     }
-    return holders;
+    return copies;
   }
 
   /** As {@link SealedFiles#source}. It closes with this object. */
@@ -231,14 +235,14 @@ final class Upstream implements AutoCloseable {
     private void await(long offset, int length, long since) {
       WantRange range =
           WantRange.newBuilder().setReplica(replica).setOffset(offset).setLength(length).build();
-      long start = System.nanoTime();
+      long start = environment.nanos();
       while (!whole) {
-        CacheReply reply = peers.waits().ask(range, System.nanoTime() - start);
+        CacheReply reply = peers.waits().ask(range, environment.nanos() - start);
         if (reply.getReady()) {
           whole = reply.getWhole();
           return;
         }
-        long now = System.nanoTime();
+        long now = environment.nanos();
         if (now - start > STALL_NANOS || now - since > files.origins().patienceNanos(file)) {
           throw new FsException(Errno.EIO, "node " + host + " does not get the range either");
         }

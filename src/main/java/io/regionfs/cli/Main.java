@@ -167,7 +167,7 @@ public final class Main implements Runnable {
    * The program for these arguments. If they name a command, it has only that one: to prepare all
    * others would take longer than most commands do.
    */
-  private static CommandLine commandLine(String[] arguments) {
+  static CommandLine commandLine(String[] arguments) {
     if (arguments.length > 0) {
       for (Class<?> command : COMMANDS) {
         if (command.getAnnotation(Command.class).name().equals(arguments[0])

@@ -263,7 +263,7 @@ final class MountCommand implements Callable<Integer> {
     if (first && node.flags().restart()) {
       Path runtime = Directories.makePrivate(Directories.ofThisProcess().runtime());
       Waiter.become(
-          new RunningMounts(runtime).holderNote(node.mountPoint()),
+          new RunningMounts(runtime).watchdogNote(node.mountPoint()),
           launch.command(node.commandLine()));
       throw new CommandException("-o restart needs /bin/sh in the foreground");
     }

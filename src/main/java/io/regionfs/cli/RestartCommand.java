@@ -5,8 +5,8 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.RestartMessages;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.restart.ConnectionHolder;
-import io.regionfs.restart.HolderNote;
+import io.regionfs.restart.Watchdog;
+import io.regionfs.restart.WatchdogNote;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -104,18 +104,19 @@ final class RestartCommand implements Callable<Integer> {
     return Main.DONE;
   }
 
-  /** The holder of the connection limits the wait. */
+  /** The watchdog limits the wait. */
   private static RunningMounts.Entry awaitSuccessor(RunningMounts.Entry before)
       throws InterruptedException {
     RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
-    long end = System.nanoTime() + ConnectionHolder.PATIENCE.multipliedBy(2).toNanos();
+    long end = System.nanoTime() + Watchdog.PATIENCE.multipliedBy(2).toNanos();
     while (System.nanoTime() - end < 0) {
-      HolderNote note = HolderNote.read(running.holderNote(before.mountPoint()));
+      WatchdogNote note = WatchdogNote.read(running.watchdogNote(before.mountPoint()));
       Optional<RunningMounts.Entry> now = running.at(before.mountPoint());
       if (now.isPresent() && now.get().pid() != before.pid() && now.get().isRunning()) {
         return now.get();
       }
-      if (!note.isHeld() && note.equals(HolderNote.read(running.holderNote(before.mountPoint())))) {
+      if (!note.isHeld()
+          && note.equals(WatchdogNote.read(running.watchdogNote(before.mountPoint())))) {
         throw new CommandException(
             "the mount has ended"
                 + (note.reason().isEmpty() ? "" : ", because " + note.reason())

@@ -9,8 +9,8 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ShellWords;
-import io.regionfs.restart.ConnectionHolder;
-import io.regionfs.restart.HolderNote;
+import io.regionfs.restart.Watchdog;
+import io.regionfs.restart.WatchdogNote;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -118,13 +118,13 @@ final class StatusCommand implements Callable<Integer> {
     if (node == null) {
       return RootsMounts.above(mountPoint);
     }
-    HolderNote note = HolderNote.read(running.holderNote(node.mountPoint()));
+    WatchdogNote note = WatchdogNote.read(running.watchdogNote(node.mountPoint()));
     if (!node.isRunning() && note.isHeld()) {
       throw new CommandException(
           "the process of "
               + node.mountPoint()
               + " is being restarted. Programs wait for it, at most "
-              + ConnectionHolder.PATIENCE.toSeconds()
+              + Watchdog.PATIENCE.toSeconds()
               + " s: see the log in "
               + node.stateDirectory());
     }

@@ -13,7 +13,7 @@ import io.regionfs.daemon.state.LongWork;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
-import io.regionfs.restart.HolderNote;
+import io.regionfs.restart.WatchdogNote;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -122,8 +122,8 @@ final class UmountCommand implements Callable<Integer> {
     if (alive) {
       UnmountWarnings.of(node.get(), discard).forEach(this::warn);
     }
-    Path holder = running.holderNote(mountPoint);
-    boolean held = HolderNote.read(holder).isHeld();
+    Path watchdog = running.watchdogNote(mountPoint);
+    boolean held = WatchdogNote.read(watchdog).isHeld();
     if (mounts.isRegionFs(mountPoint)) {
       MountRemoval.detach(mountPoint, lazy || !(alive || held));
     }
@@ -131,7 +131,7 @@ final class UmountCommand implements Callable<Integer> {
       return Main.DONE;
     }
     if (held && node.isPresent()) {
-      awaitLast(node.get(), running, holder);
+      awaitLast(node.get(), running, watchdog);
       finish(node.get(), running, running.at(mountPoint).isEmpty());
       return Main.DONE;
     }
@@ -148,13 +148,13 @@ final class UmountCommand implements Callable<Integer> {
    * Waits for the node, and for one that takes its place meanwhile. That one finds the mount gone,
    * and ends.
    */
-  private void awaitLast(RunningMounts.Entry node, RunningMounts running, Path holder)
+  private void awaitLast(RunningMounts.Entry node, RunningMounts running, Path watchdog)
       throws InterruptedException {
     long start = System.nanoTime();
     long last = node.pid();
-    for (HolderNote note = HolderNote.read(holder);
+    for (WatchdogNote note = WatchdogNote.read(watchdog);
         note.isHeld() && System.nanoTime() - start < DEADLINE.toNanos();
-        note = HolderNote.read(holder)) {
+        note = WatchdogNote.read(watchdog)) {
       last = note.node();
       if (System.nanoTime() - start > RESTART.toNanos()) {
         note.giveUp();
@@ -284,7 +284,7 @@ final class UmountCommand implements Callable<Integer> {
   private static void forget(RunningMounts.Entry node, RunningMounts running) {
     try {
       running.remove(running.at(node.mountPoint()).filter(last -> !last.isRunning()).orElse(node));
-      Files.deleteIfExists(running.holderNote(node.mountPoint()));
+      Files.deleteIfExists(running.watchdogNote(node.mountPoint()));
     } catch (IOException e) {
       throw new CommandException(
           "cannot clean up after process " + node.pid() + ": " + Directories.reason(e), e);

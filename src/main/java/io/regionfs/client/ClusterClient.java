@@ -63,7 +63,8 @@ public final class ClusterClient implements AutoCloseable {
   private ClusterClient(ClientOptions options) throws IOException, InterruptedException {
     boolean joined = false;
     try {
-      Transports transports = openTransports(lifetimes, options);
+      InetAddress address = Addresses.towards(options.metadata().get(0));
+      Transports transports = openTransports(lifetimes, address, options);
       Fabric fabric = transports.fabric();
       ServiceProbe.awaitService(transports.calls(), options.metadata(), SILENCE);
       MetadataClient metadata = transports.metadata(options.metadata());
@@ -72,13 +73,24 @@ public final class ClusterClient implements AutoCloseable {
       regions =
           lifetimes.add(
               "regions",
-              new RemoteRegions(metadata, fabric, transports.calls(), transports.remoteOptions()));
-      session = lifetimes.add("membership", join(transports, metadata, lent, options));
-      ClusterRegions all = new ClusterRegions(regions, metadata);
+              new RemoteRegions(
+                  transports.environment(),
+                  metadata,
+                  fabric,
+                  transports.calls(),
+                  transports.remoteOptions()));
+      session = lifetimes.add("membership", join(transports, address, metadata, lent, options));
+      ClusterRegions all = new ClusterRegions(regions.environment(), regions, metadata);
       all.appendIds().node(session.node());
       all.loadBy(
           lifetimes.add(
-              "origins", new OriginClient(metadata, transports.calls(), options.timeout(), true)));
+              "origins",
+              new OriginClient(
+                  transports.environment(),
+                  metadata,
+                  transports.calls(),
+                  options.timeout(),
+                  true)));
       files =
           session.openFiles(
               all, new FsOptions(fabric.description(), false, Coherence.NONE, Lifetime.FILE, true));
@@ -116,14 +128,13 @@ public final class ClusterClient implements AutoCloseable {
     }
   }
 
-  private static Transports openTransports(Lifetimes lifetimes, ClientOptions options)
-      throws IOException {
+  private static Transports openTransports(
+      Lifetimes lifetimes, InetAddress address, ClientOptions options) throws IOException {
     ClusterSecret secret = ClusterSecret.in(options.secretFile());
     if (secret.isOfReadOnlyHost() && !options.readOnly()) {
       throw new IOException(
           options.secretFile() + " is the secret of read-only hosts: join read-only");
     }
-    InetAddress address = Addresses.towards(options.metadata().get(0));
     FabricSelection selection = ProcessDevice.choose(options, address, secret);
     return Transports.open(lifetimes, selection, secret, options.readOnly(), options.timeout());
   }
@@ -131,14 +142,18 @@ public final class ClusterClient implements AutoCloseable {
   /** Listens for recalls and for what other hosts ask of lent buffers, and joins. */
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private static Session join(
-      Transports transports, MetadataClient metadata, LentBuffers lent, ClientOptions options)
+      Transports transports,
+      InetAddress address,
+      MetadataClient metadata,
+      LentBuffers lent,
+      ClientOptions options)
       throws IOException {
     RpcDispatcher dispatcher = new RpcDispatcher(false, options.readOnly());
     dispatcher.connectHome(lent);
     dispatcher.connectActivity(
         (request, responder) ->
             responder.reply(Refusal.of(Errno.ENXIO, "a program without a mount is here")));
-    InetSocketAddress anyPort = new InetSocketAddress(transports.selection().address(), 0);
+    InetSocketAddress anyPort = new InetSocketAddress(address, 0);
     RpcServer calls =
         transports
             .lifetimes()

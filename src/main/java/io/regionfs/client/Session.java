@@ -94,7 +94,10 @@ public record Session(
         new NodeLease(membership::areLocksHeld, membership::lostLeases, membership::lostBeforeJoin);
     return transports
         .lifetimes()
-        .add("filesystem", new RegionFileSystem(metadata, regions, node(), options, lease));
+        .add(
+            "filesystem",
+            new RegionFileSystem(
+                transports.environment(), metadata, regions, node(), options, lease));
   }
 
   /**

@@ -6,7 +6,8 @@ import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
 import io.regionfs.meta.Replicas;
 import io.regionfs.rpc.RpcClient;
-import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.disni.FabricSelection;
@@ -25,11 +26,10 @@ import org.jspecify.annotations.Nullable;
  */
 @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
 public record Transports(
+    Environment environment,
     Lifetimes lifetimes,
-    FabricSelection selection,
-    ClusterSecret secret,
     Fabric fabric,
-    DarpcTransport calls,
+    RpcTransport calls,
     @Nullable Duration timeout) {
   private static final Duration ATTEMPT = Duration.ofSeconds(5);
 
@@ -44,8 +44,8 @@ public record Transports(
       @Nullable Duration timeout)
       throws IOException {
     Fabric fabric = lifetimes.add("fabric", selection.open(secret));
-    DarpcTransport calls = lifetimes.add("calls", RpcTransports.over(selection, secret, readOnly));
-    return new Transports(lifetimes, selection, secret, fabric, calls, timeout);
+    RpcTransport calls = lifetimes.add("calls", RpcTransports.over(selection, secret, readOnly));
+    return new Transports(SystemEnvironment.ofProcess(), lifetimes, fabric, calls, timeout);
   }
 
   /** The client for programs' requests, of a service at these addresses. */
@@ -58,9 +58,7 @@ public record Transports(
     return lifetimes.add(
         "metadata",
         new MetadataClient(
-            SystemEnvironment.ofProcess(),
-            List.of(service),
-            new MetadataClientOptions(ATTEMPT, timeout)));
+            environment, List.of(service), new MetadataClientOptions(ATTEMPT, timeout)));
   }
 
   /**
@@ -73,8 +71,7 @@ public record Transports(
   private MetadataClient metadata(
       String name, List<InetSocketAddress> addresses, MetadataClientOptions options) {
     Replicas replicas = lifetimes.add(name + " calls", Replicas.at(addresses, calls));
-    return lifetimes.add(
-        name, new MetadataClient(SystemEnvironment.ofProcess(), replicas, options));
+    return lifetimes.add(name, new MetadataClient(environment, replicas, options));
   }
 
   /** How programs' reads and writes wait for other hosts. */

@@ -20,16 +20,12 @@ import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.ListedCache;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,7 +36,8 @@ import org.jspecify.annotations.Nullable;
  * @param service null on a read-only host
  * @param mountPoint the directory under which the paths are shown
  */
-record CacheControl(
+public record CacheControl(
+    Environment environment,
     MetadataClient metadata,
     OriginClient origins,
     @Nullable OriginService service,
@@ -123,7 +120,7 @@ record CacheControl(
   CacheMessages.Removed remove(CacheMessages.Remove request) {
     InodeId top = new InodeId(request.directory());
     var unused = recordOf(top);
-    return new CacheMessages.Removed(new CacheTree(metadata, top).remove(REMOVING));
+    return new CacheMessages.Removed(new CacheTree(metadata, top).remove(environment, REMOVING));
   }
 
   CacheRecord recordOf(InodeId top) {
@@ -144,29 +141,19 @@ record CacheControl(
 
   CacheMessages.Caches list(Predicate<ListedCache> shown) {
     List<ClusterNode> hosts = metadata.nodes().stream().filter(ClusterNode::isLender).toList();
-    ExecutorService threads =
-        Executors.newFixedThreadPool(ASKED_AT_ONCE, DaemonThreads.numbered("cache-list"));
-    try {
-      Map<ListedCache, List<CompletableFuture<CacheCounts>>> asked = new LinkedHashMap<>();
-      for (ListedCache cache : metadata.caches().stream().filter(shown).toList()) {
-        InodeId top = new InodeId(cache.getDirectory());
-        asked.put(
-            cache,
-            hosts.stream()
-                .map(
-                    host ->
-                        CompletableFuture.supplyAsync(() -> origins.countsAt(host, top), threads))
-                .toList());
-      }
-      List<CacheMessages.Cache> caches = new ArrayList<>();
-      asked.forEach(
-          (cache, counts) ->
-              caches.add(
-                  describe(cache, hosts, counts.stream().map(CompletableFuture::join).toList())));
-      return new CacheMessages.Caches(caches);
-    } finally {
-      threads.shutdownNow();
+    List<ListedCache> listed = metadata.caches().stream().filter(shown).toList();
+    List<Supplier<CacheCounts>> calls = new ArrayList<>();
+    for (ListedCache cache : listed) {
+      InodeId top = new InodeId(cache.getDirectory());
+      hosts.forEach(host -> calls.add(() -> origins.countsAt(host, top)));
     }
+    List<CacheCounts> counts = ParallelCalls.run(environment, ASKED_AT_ONCE, calls);
+    List<CacheMessages.Cache> caches = new ArrayList<>();
+    for (ListedCache cache : listed) {
+      int first = caches.size() * hosts.size();
+      caches.add(describe(cache, hosts, counts.subList(first, first + hosts.size())));
+    }
+    return new CacheMessages.Caches(caches);
   }
 
   /**

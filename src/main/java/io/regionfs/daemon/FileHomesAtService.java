@@ -61,6 +61,11 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
   }
 
   @Override
+  public void watch(Runnable task) {
+    membership.watch(task);
+  }
+
+  @Override
   public ClusterNode node(NodeId node) {
     return metadata.node(node);
   }

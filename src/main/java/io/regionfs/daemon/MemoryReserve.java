@@ -1,31 +1,34 @@
 package io.regionfs.daemon;
 
 import io.regionfs.meta.EvictionCalls;
-import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.RoomNeed;
 import io.regionfs.store.LentMemory;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.DeferredTask;
+import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.TimeUnit;
+import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Has files evicted before this host's memory is full, so that writers need not wait for it. A
  * program that writes by passthrough depends on this: the kernel gives it ENOSPC without asking the
- * node. One thread watches the memory while any directory evicts.
+ * node. While any directory evicts, the memory is checked after some was taken. Checks repeat only
+ * while the kernel has files by passthrough, or while too little is free.
  */
 final class MemoryReserve implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MemoryReserve.class);
-  private static final long BUSY_MILLIS = 5;
-  private static final long IDLE_MILLIS = 50;
-  private static final long UNUSED_MILLIS = 250;
-  private static final long BUSY_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final Duration BUSY_PAUSE = Duration.ofMillis(5);
+  private static final Duration QUIET_PAUSE = Duration.ofMillis(50);
+  private static final Duration FAILURE_PAUSE = Duration.ofMillis(250);
+
+  /** For so long after a change the memory counts as busy, and after a refusal as refused. */
+  private static final Duration RECENT = Duration.ofSeconds(1);
 
   /** After a refusal, the leader is asked again when a further such share of the memory is used. */
   private static final int STEPS = 128;
@@ -33,19 +36,20 @@ final class MemoryReserve implements AutoCloseable {
   /** What is kept free for writers by passthrough, but at most a quarter of the memory. */
   private static final long PASSTHROUGH_BYTES = 512 << 20;
 
+  private final Environment environment;
   private final LentMemory memory;
   private final FileStore tmpfs;
   private final EvictionCalls evictions;
   private final NodeId self;
-  private final Thread thread;
+  private final DeferredTask task;
 
-  /** Only the thread uses these. */
+  /** Only the task uses these. */
   private long lastFree;
 
   private long lastUncounted;
-  private long changedAt = System.nanoTime();
+  private long changedAt;
   private long refusedFree = Long.MAX_VALUE;
-  private long refusedAt = System.nanoTime();
+  private long refusedAt;
 
   /**
    * @param files the directory with the bytes of regions
@@ -56,32 +60,38 @@ final class MemoryReserve implements AutoCloseable {
     this.tmpfs = Files.getFileStore(files);
     this.evictions = evictions;
     this.self = self;
-    this.thread = DaemonThreads.named("memory-reserve").newThread(this::watch);
-    thread.start();
+    this.environment = memory.environment();
+    this.changedAt = environment.nanos();
+    this.refusedAt = changedAt;
+    this.task = new DeferredTask(environment, "memory-reserve", this::checkOrLog);
+    memory.whenMemoryIsTaken(this::checkSoon);
+    evictions.whenActivated(this::checkSoon);
+    checkSoon();
   }
 
-  private void watch() {
-    try {
-      while (true) {
-        Thread.sleep(evictions.isActive() ? checkOrLog() : UNUSED_MILLIS);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the node ends
+  private void checkSoon() {
+    if (evictions.isActive()) {
+      task.runWithin(BUSY_PAUSE);
     }
   }
 
-  /** Returns the pause before the next check. */
-  private long checkOrLog() throws InterruptedException {
+  private void checkOrLog() {
+    if (!evictions.isActive()) {
+      return;
+    }
     try {
       check();
-      return System.nanoTime() - changedAt < BUSY_NANOS ? BUSY_MILLIS : IDLE_MILLIS;
-    } catch (FsException | IOException e) {
-      if (e instanceof FsException failure && failure.errno() == Errno.EINTR) {
-        throw new InterruptedException();
+      if (memory.mayGrowUnseen()) {
+        task.runWithin(isRecent(changedAt) ? BUSY_PAUSE : QUIET_PAUSE);
       }
+    } catch (FsException | IOException e) {
       LOG.debug("Nothing was evicted ahead: {}", e.getMessage());
-      return UNUSED_MILLIS;
+      task.runWithin(FAILURE_PAUSE);
     }
+  }
+
+  private boolean isRecent(long nanos) {
+    return environment.nanos() - nanos < RECENT.toNanos();
   }
 
   private void check() throws IOException {
@@ -94,7 +104,7 @@ final class MemoryReserve implements AutoCloseable {
     long uncounted = Math.max(0, counted - inTmpfs);
     boolean kernelWrites = uncounted > lastUncounted;
     lastUncounted = uncounted;
-    changedAt = free == lastFree ? changedAt : System.nanoTime();
+    changedAt = free == lastFree ? changedAt : environment.nanos();
     lastFree = free;
     long wanted = Math.min(PASSTHROUGH_BYTES, capacity / 4);
     if (memory.isDraining()) {
@@ -104,21 +114,19 @@ final class MemoryReserve implements AutoCloseable {
       var unused =
           evictions.makeRoom(
               RoomNeed.ROOM_NEED_AT_HOST, self, Math.min(wanted - free, wanted / 2), null);
-    } else if (free < capacity * EvictionCalls.RESERVE_SHARE
-        && (free < refusedFree - capacity / STEPS || System.nanoTime() - refusedAt > BUSY_NANOS)) {
-      boolean made = evictions.makeRoom(RoomNeed.ROOM_NEED_AHEAD, self, free, null).getMade();
-      refusedFree = made ? Long.MAX_VALUE : free;
-      refusedAt = System.nanoTime();
+      task.runWithin(BUSY_PAUSE);
+    } else if (free < capacity * EvictionCalls.RESERVE_SHARE) {
+      if (free < refusedFree - capacity / STEPS || !isRecent(refusedAt)) {
+        boolean made = evictions.makeRoom(RoomNeed.ROOM_NEED_AHEAD, self, free, null).getMade();
+        refusedFree = made ? Long.MAX_VALUE : free;
+        refusedAt = environment.nanos();
+      }
+      task.runWithin(refusedFree == Long.MAX_VALUE ? BUSY_PAUSE : RECENT);
     }
   }
 
   @Override
   public void close() {
-    thread.interrupt();
-    try {
-      thread.join(TimeUnit.SECONDS.toMillis(10));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    task.close();
   }
 }

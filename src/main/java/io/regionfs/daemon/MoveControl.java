@@ -24,7 +24,8 @@ import io.regionfs.proto.TakeOverProgressOrBuilder;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.SystemEnvironment;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
@@ -33,6 +34,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.DoubleSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -47,14 +49,15 @@ final class MoveControl {
   private static final Duration RENEWAL = Duration.ofMillis(1500);
 
   private static final Duration REPORT = Duration.ofSeconds(8);
-  private static final long REPORT_POLL_MILLIS = 50;
+  private static final Duration REPORT_POLL = Duration.ofMillis(50);
 
   /** With so many reads and writes of programs, moves leave room for them. */
   private static final int BUSY_PER_SECOND = 50;
 
+  private final Environment environment;
   private final MetadataClient metadata;
   private final RpcTransport transport;
-  private final RenewedValue<Boolean> busy;
+  private final Supplier<Boolean> busy;
 
   /** Those of the hosts that lend memory now. */
   private final Map<Peer, RpcClient> clients = new ConcurrentHashMap<>();
@@ -68,17 +71,29 @@ final class MoveControl {
   /**
    * @param metadata waits for the service, but not without limit
    * @param transport closes the clients
-   * @param readsAndWrites of the programs of all hosts, per second
+   * @param busy whether moves leave room for programs now
    */
-  MoveControl(MetadataClient metadata, RpcTransport transport, DoubleSupplier readsAndWrites) {
-    this.busy =
-        new RenewedValue<>(
-            () -> readsAndWrites.getAsDouble() >= BUSY_PER_SECOND,
-            Duration.ofMillis(500),
-            System::nanoTime,
-            task -> DaemonThreads.start(task, "cluster-load"));
+  MoveControl(
+      Environment environment,
+      MetadataClient metadata,
+      RpcTransport transport,
+      Supplier<Boolean> busy) {
+    this.busy = busy;
+    this.environment = environment;
     this.metadata = metadata;
     this.transport = transport;
+  }
+
+  /**
+   * @param readsAndWrites of the programs of all hosts, per second
+   */
+  static Supplier<Boolean> busyWith(Environment environment, DoubleSupplier readsAndWrites) {
+    return new RenewedValue<>(
+            () -> readsAndWrites.getAsDouble() >= BUSY_PER_SECOND,
+            Duration.ofMillis(500),
+            environment::nanos,
+            environment::execute)
+        ::get;
   }
 
   MoveMessages.Reports move(MoveMessages.Moves request) {
@@ -165,7 +180,7 @@ final class MoveControl {
             : 0;
     return (emptied != 0
             ? Optional.of(new NodeId(emptied))
-            : placer.forMove(file.layout(), from, share))
+            : placer.forMove(SystemEnvironment.ofProcess().random(), file.layout(), from, share))
         .flatMap(id -> lenders.stream().filter(node -> node.id().equals(id)).findAny())
         .orElse(null);
   }
@@ -205,9 +220,9 @@ final class MoveControl {
 
   /** Waits until the host has told the metadata service, from which all others learn it. */
   private void awaitReport(ClusterNode host, boolean drained) {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     while (true) {
-      long waited = System.nanoTime() - start;
+      long waited = environment.nanos() - start;
       for (ClusterNode now : metadata.nodes()) {
         // An older release only reports that it has no free memory.
         boolean seemsDrained = drained && now.freeBytes() == 0 && waited > RENEWAL.toNanos();
@@ -221,7 +236,7 @@ final class MoveControl {
             host.name() + " does not reach the metadata service: run this again when it does");
       }
       try {
-        Thread.sleep(REPORT_POLL_MILLIS);
+        environment.sleep(REPORT_POLL);
       } catch (InterruptedException e) {
         throw new CommandException("the mount is ending", e);
       }

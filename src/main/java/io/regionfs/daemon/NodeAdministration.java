@@ -25,7 +25,8 @@ import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.monitor.activity.NodeActivity;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
-import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -63,7 +64,7 @@ record NodeAdministration(
       throws IOException {
     Session session = parts.session();
     Lifetimes lifetimes = session.transports().lifetimes();
-    DarpcTransport transport = session.transports().calls();
+    RpcTransport transport = session.transports().calls();
     KnownPeers peers = new KnownPeers(impatient);
     NodeMetrics metrics = new NodeMetrics(registry);
     metrics.observe(session.name(), session.membership());
@@ -130,18 +131,24 @@ record NodeAdministration(
 
   private UserView view(ActivityReport activity) {
     Transports transports = parts.session().transports();
-    DarpcTransport calls = transports.calls();
+    RpcTransport calls = transports.calls();
     RegionReporter regions =
         new RegionReporter(
             impatient, calls, parts.session().node(), transports.fabric().description());
     QuotaControl quotas =
         new QuotaControl(
+            transports.environment(),
             transports.metadata("quota", replicas, COMMAND_PATIENCE),
             calls,
             options.mountPoint().toString());
     MetadataClient ofCommands = transports.metadata("tree", replicas, COMMAND_PATIENCE);
     RemoteRegions peers =
-        new RemoteRegions(ofCommands, transports.fabric(), calls, ReplicaControl.PATIENCE);
+        new RemoteRegions(
+            transports.environment(),
+            ofCommands,
+            transports.fabric(),
+            calls,
+            ReplicaControl.PATIENCE);
     ReplicaControl cached =
         new ReplicaControl(ofCommands, transports.lifetimes().add("hosts of commands", peers));
     return new UserView(
@@ -160,8 +167,14 @@ record NodeAdministration(
     QuotaControl quotas = view.quotas();
     ActivityReport activity = view.activity();
     MetadataClient ofCommands = tree.metadata();
-    DarpcTransport calls = parts.session().transports().calls();
-    MoveControl moves = new MoveControl(ofCommands, calls, activity::readsAndWrites);
+    RpcTransport calls = parts.session().transports().calls();
+    Environment environment = parts.session().transports().environment();
+    MoveControl moves =
+        new MoveControl(
+            environment,
+            ofCommands,
+            calls,
+            MoveControl.busyWith(environment, activity::readsAndWrites));
 
     ReplicaControl cached = view.cached();
     return List.of(

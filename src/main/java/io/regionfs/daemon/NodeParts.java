@@ -1,5 +1,6 @@
 package io.regionfs.daemon;
 
+import io.regionfs.auth.ClusterSecret;
 import io.regionfs.cache.OriginFiles;
 import io.regionfs.client.Session;
 import io.regionfs.daemon.state.LentDirectory;
@@ -14,6 +15,8 @@ import io.regionfs.store.LentMemory;
 /** The parts of a running node that its status, metrics and commands look at. */
 record NodeParts(
     Session session,
+    boolean isEncrypted,
+    ClusterSecret secret,
     Ports ports,
     LentDirectory directory,
     LentMemory lent,

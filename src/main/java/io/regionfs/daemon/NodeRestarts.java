@@ -13,10 +13,10 @@ import io.regionfs.fuse.MountHandover;
 import io.regionfs.model.Release;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.ThisProcess;
-import io.regionfs.restart.ConnectionHolder;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.TwinFile;
 import io.regionfs.restart.Waiter;
+import io.regionfs.restart.Watchdog;
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
@@ -53,7 +53,7 @@ final class NodeRestarts implements AutoCloseable {
   /** Null unless twins are in a file all the time. */
   private volatile @Nullable TwinFile twins;
 
-  /** Whether the holder starts another process after a crash. */
+  /** Whether the watchdog starts another process after a crash. */
   private volatile boolean afterCrash;
 
   private volatile String remark = "";
@@ -66,7 +66,7 @@ final class NodeRestarts implements AutoCloseable {
     this.launch = launch;
     this.records = records;
     this.directory = LentDirectory.base(options);
-    this.note = running.holderNote(options.mountPoint());
+    this.note = running.watchdogNote(options.mountPoint());
   }
 
   MountRecords records() {
@@ -98,7 +98,7 @@ final class NodeRestarts implements AutoCloseable {
     }
   }
 
-  /** For a new mount. It works without a holder, too. */
+  /** For a new mount. It works without a watchdog, too. */
   void mounted(MountHandover mount) throws IOException {
     if (!options.flags().restart()) {
       return;
@@ -130,8 +130,8 @@ final class NodeRestarts implements AutoCloseable {
     }
   }
 
-  private ConnectionHolder.Plan plan(boolean restarts, long successor) {
-    return new ConnectionHolder.Plan(
+  private Watchdog.Plan plan(boolean restarts, long successor) {
+    return new Watchdog.Plan(
         note,
         launch.inBackground() ? options.stateDirectory().resolve(Launch.LOG_FILE) : null,
         launch.waiter(),
@@ -202,7 +202,7 @@ final class NodeRestarts implements AutoCloseable {
   private void awaitWarm(Process successor) throws IOException {
     CompletableFuture<Boolean> warm = new CompletableFuture<>();
     var unused =
-        warm.completeOnTimeout(false, ConnectionHolder.PATIENCE.toSeconds(), TimeUnit.SECONDS)
+        warm.completeOnTimeout(false, Watchdog.PATIENCE.toSeconds(), TimeUnit.SECONDS)
             .thenAccept(
                 inTime -> {
                   if (!inTime) {
@@ -224,13 +224,13 @@ final class NodeRestarts implements AutoCloseable {
     if (warm.isDone()) {
       throw new IOException(
           "the new one was not ready within "
-              + ConnectionHolder.PATIENCE.toSeconds()
+              + Watchdog.PATIENCE.toSeconds()
               + " s: try again when the host is less busy");
     }
     throw new IOException("the new one cannot start: " + reason);
   }
 
-  /** If the successor fails from here on, the holder starts one with the present options. */
+  /** If the successor fails from here on, the watchdog starts one with the present options. */
   private synchronized void leaveTo(Process successor, NodeParts parts) throws IOException {
     if (ending || !successor.isAlive()) {
       throw new IOException(ending ? "it is being unmounted" : "the new one has ended");

@@ -7,6 +7,7 @@ import io.regionfs.meta.QuotaLimits;
 import io.regionfs.meta.QuotaReport;
 import io.regionfs.model.InodeId;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.List;
 
@@ -16,11 +17,12 @@ import java.util.List;
  * @param metadata waits for the service, but not without limit
  * @param mountPoint the directory under which the paths are shown
  */
-record QuotaControl(MetadataClient metadata, RpcTransport transport, String mountPoint) {
+record QuotaControl(
+    Environment environment, MetadataClient metadata, RpcTransport transport, String mountPoint) {
   /** Longer than a lease: after it, a node that does not answer is no member. */
   private static final Duration PATIENCE = Duration.ofSeconds(12);
 
-  private static final long PAUSE_MILLIS = 100;
+  private static final Duration PAUSE = Duration.ofMillis(100);
 
   QuotaMessages.Quotas list() {
     return new QuotaMessages.Quotas(
@@ -63,11 +65,11 @@ record QuotaControl(MetadataClient metadata, RpcTransport transport, String moun
   }
 
   private List<String> awaitNodes() {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     List<String> unaware = metadata.quotas().unaware();
-    while (!unaware.isEmpty() && System.nanoTime() - start < PATIENCE.toNanos()) {
+    while (!unaware.isEmpty() && environment.nanos() - start < PATIENCE.toNanos()) {
       try {
-        Thread.sleep(PAUSE_MILLIS);
+        environment.sleep(PAUSE);
       } catch (InterruptedException e) {
         throw new CommandException("the mount is ending", e);
       }

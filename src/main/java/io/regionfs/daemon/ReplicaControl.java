@@ -9,13 +9,13 @@ import io.regionfs.model.FsException;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Prefetch;
-import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Passes {@code prefetch} and {@code evict} on to the hosts, all at the same time. */
@@ -58,15 +58,11 @@ final class ReplicaControl {
       ReplicaMessages.Request request, Function<ReplicaMessages.Files, CacheCall.Builder> call) {
     Map<Long, ClusterNode> nodes = new HashMap<>();
     metadata.nodes().forEach(node -> nodes.put((long) node.id().value(), node));
-    List<CompletableFuture<ReplicaMessages.Report>> reports =
-        request.hosts().stream()
-            .map(
-                files ->
-                    CompletableFuture.supplyAsync(
-                        () -> ask(nodes.get(files.host()), call.apply(files)),
-                        task -> DaemonThreads.start(task, "cache-control")))
-            .toList();
-    return new ReplicaMessages.Reports(reports.stream().map(CompletableFuture::join).toList());
+    List<Supplier<ReplicaMessages.Report>> calls = new ArrayList<>();
+    for (ReplicaMessages.Files files : request.hosts()) {
+      calls.add(() -> ask(nodes.get(files.host()), call.apply(files)));
+    }
+    return new ReplicaMessages.Reports(ParallelCalls.run(hosts.environment(), calls.size(), calls));
   }
 
   private ReplicaMessages.Report ask(@Nullable ClusterNode node, CacheCall.Builder call) {

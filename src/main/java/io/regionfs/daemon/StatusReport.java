@@ -43,7 +43,7 @@ final class StatusReport {
     this.fabric =
         new FabricReport(
             transports.fabric(),
-            transports.selection().isEncrypted(),
+            parts.isEncrypted(),
             parts.ports().memory(),
             parts.directory().options(),
             parts.directory().hugePages());
@@ -102,11 +102,11 @@ final class StatusReport {
   }
 
   private NodeStatus.Copies copies(ClusterHealth health) {
-    Replicator keeper = parts.replicator();
-    PendingResyncs repairs = keeper.repairs();
+    Replicator replicator = parts.replicator();
+    PendingResyncs repairs = replicator.repairs();
     return new NodeStatus.Copies(
-        keeper.heldCopyCount(),
-        keeper.copiedRegionCount(),
+        replicator.heldCopyCount(),
+        replicator.copiedRegionCount(),
         repairs.regions(),
         repairs.bytes(),
         onlyHere(health));
@@ -114,7 +114,7 @@ final class StatusReport {
 
   private NodeStatus.Node node(ClusterHealth health) {
     Ports ports = parts.ports();
-    ClusterSecret secret = parts.session().transports().secret();
+    ClusterSecret secret = parts.secret();
     return new NodeStatus.Node(
         membership.node().value(),
         parts.session().name(),

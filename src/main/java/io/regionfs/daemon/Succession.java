@@ -18,13 +18,14 @@ import io.regionfs.posix.Processes;
 import io.regionfs.posix.ThisProcess;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Resumption;
-import io.regionfs.restart.ConnectionHolder;
-import io.regionfs.restart.HolderNote;
 import io.regionfs.restart.LockRecords;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.RequestRecords;
 import io.regionfs.restart.TwinFile;
+import io.regionfs.restart.Watchdog;
+import io.regionfs.restart.WatchdogNote;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -75,7 +76,7 @@ final class Succession {
     this.options = options;
     this.planned = planned;
     this.directory = LentDirectory.base(options);
-    this.note = running.holderNote(options.mountPoint());
+    this.note = running.watchdogNote(options.mountPoint());
     this.connection = Descriptors.takeStdin();
     this.silentSince = System.nanoTime() - ThisProcess.age().toNanos();
   }
@@ -93,7 +94,7 @@ final class Succession {
     System.out.flush();
     while (true) {
       boolean running = Processes.isRunning(parent, start);
-      if (HolderNote.read(note).node() == ProcessHandle.current().pid()) {
+      if (WatchdogNote.read(note).node() == ProcessHandle.current().pid()) {
         break;
       }
       if (!running) {
@@ -140,10 +141,10 @@ final class Succession {
 
   /** The caller closes the records. */
   MountRecords inherit() throws IOException {
-    MountRecords inherited = MountRecords.inherit(directory);
+    MountRecords inherited = MountRecords.inherit(SystemEnvironment.ofProcess(), directory);
     records = inherited;
     inherited.handedOver(false);
-    if (inherited.earlyEnds() >= ConnectionHolder.MOST_ATTEMPTS) {
+    if (inherited.earlyEnds() >= Watchdog.MOST_ATTEMPTS) {
       MountRecords.discard(directory);
       throw new IOException(
           "it keeps crashing: "
@@ -263,11 +264,11 @@ final class Succession {
         .execute(task);
   }
 
-  /** Leaves the reason for the holder, which reports it if it gives up. */
+  /** Leaves the reason for the watchdog, which reports it if it gives up. */
   void failed(Exception failure) {
     try {
-      if (HolderNote.read(note).node() == ProcessHandle.current().pid()) {
-        HolderNote.explain(note, String.valueOf(failure.getMessage()));
+      if (WatchdogNote.read(note).node() == ProcessHandle.current().pid()) {
+        WatchdogNote.explain(note, String.valueOf(failure.getMessage()));
       }
     } catch (IOException e) {
       failure.addSuppressed(e);

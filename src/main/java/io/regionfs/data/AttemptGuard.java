@@ -42,7 +42,7 @@ public final class AttemptGuard {
   }
 
   /** The same operation for another thread, which then has the check of this one. */
-  static Runnable carried(Runnable operation) {
+  static Runnable inherited(Runnable operation) {
     Runnable check = CHECK.get();
     return check == null ? operation : () -> run(check, operation);
   }

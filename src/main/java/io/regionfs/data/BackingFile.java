@@ -31,7 +31,7 @@ public interface BackingFile extends AutoCloseable {
    * report: the host's memory is nearly full, or was when the file last shrank. False after {@link
    * #close}.
    */
-  default boolean metFullMemory() {
+  default boolean takeFullMemoryMark() {
     return false;
   }
 

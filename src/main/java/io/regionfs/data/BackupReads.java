@@ -3,8 +3,9 @@ package io.regionfs.data;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.threads.Environment;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -28,11 +29,12 @@ final class BackupReads {
   /** Asking for the lease would slow down each small read of a file that is being written. */
   private static final long PRIMARIES_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
+  private final Environment environment;
   private final InodeId inode;
   private final ClusterRegions regions;
   private final LongSupplier lease;
-  private final ReentrantLock choosing = new ReentrantLock();
-  private volatile long primariesUntil = System.nanoTime();
+  private final Lock choosing;
+  private volatile long primariesUntil;
   private volatile Choice choice = new Choice(Region.NO_LEASE, null);
 
   /**
@@ -44,6 +46,9 @@ final class BackupReads {
    * @param lease as in {@link Region#readsUnder}
    */
   BackupReads(InodeId inode, ClusterRegions regions, LongSupplier lease) {
+    this.environment = regions.environment();
+    this.choosing = environment.newLock();
+    this.primariesUntil = environment.nanos();
     this.inode = inode;
     this.regions = regions;
     this.lease = lease;
@@ -51,7 +56,7 @@ final class BackupReads {
 
   /** Returns false if the primaries have to be read. */
   boolean read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    if (primariesUntil - System.nanoTime() > 0 || length > staging.capacity()) {
+    if (primariesUntil - environment.nanos() > 0 || length > staging.capacity()) {
       return false;
     }
     long held = lease.getAsLong();
@@ -78,7 +83,7 @@ final class BackupReads {
   }
 
   private boolean stayWithPrimaries() {
-    primariesUntil = System.nanoTime() + PRIMARIES_NANOS;
+    primariesUntil = environment.nanos() + PRIMARIES_NANOS;
     return false;
   }
 

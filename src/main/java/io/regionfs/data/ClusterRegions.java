@@ -14,12 +14,12 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.model.StaleLayoutException;
 import io.regionfs.placement.Placer;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -35,6 +35,7 @@ public final class ClusterRegions implements Regions {
    */
   private static final long LEAST_SPREAD_BYTES = 1 << 20;
 
+  private final Environment environment;
   private final NodeId self;
 
   /** Tells this host from others that read the same file. */
@@ -43,23 +44,26 @@ public final class ClusterRegions implements Regions {
   private final Regions local;
   private final Regions remote;
   private final Metadata metadata;
-  private final AppendIds appendIds = AppendIds.ofProcess();
+  private final AppendIds appendIds;
   private volatile @Nullable SealedCache cache;
   private volatile @Nullable Origins origins;
 
   /** The caller closes the arguments. */
-  public ClusterRegions(NodeId self, Regions local, Regions remote, Metadata metadata) {
+  public ClusterRegions(
+      Environment environment, NodeId self, Regions local, Regions remote, Metadata metadata) {
+    this.environment = environment;
     this.self = self;
-    this.turn = self.equals(NodeId.NONE) ? ThreadLocalRandom.current().nextInt() : self.value();
+    this.turn = self.equals(NodeId.NONE) ? environment.random().nextInt() : self.value();
     this.local = local;
     this.remote = remote;
     this.metadata = metadata;
+    this.appendIds = AppendIds.ofProcess(environment.random());
     appendIds.node(new NodeId(turn & Integer.MAX_VALUE));
   }
 
   /** For a program that lends no memory. */
-  public ClusterRegions(Regions remote, Metadata metadata) {
-    this(NodeId.NONE, remote, remote, metadata);
+  public ClusterRegions(Environment environment, Regions remote, Metadata metadata) {
+    this(environment, NodeId.NONE, remote, remote, metadata);
   }
 
   /** Gives the ids of appends that no request of the kernel has asked for. */
@@ -100,6 +104,10 @@ public final class ClusterRegions implements Regions {
 
   Regions at(NodeId host) {
     return host.equals(self) ? local : remote;
+  }
+
+  Environment environment() {
+    return environment;
   }
 
   Metadata metadata() {
@@ -215,7 +223,7 @@ public final class ClusterRegions implements Regions {
     if (regions.size() == 1) {
       return regions.get(0);
     }
-    Parts parts = new Parts(layout, regions);
+    Parts parts = new Parts(environment, layout, regions);
     return new MultipartRegion(parts, new TurnFences(inode, parts, this));
   }
 

@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -10,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  */
 public abstract class DeferredTurn implements Region.Turn {
   private final Start start;
-  private final List<Fill> fills = new ArrayList<>();
+  private final List<Fill> fills = Collections.synchronizedList(new ArrayList<>());
 
   private record Fill(long offset, TransferBuffer source, int position, int length) {}
 
@@ -28,12 +29,12 @@ public abstract class DeferredTurn implements Region.Turn {
   }
 
   @Override
-  public synchronized void fill(long offset, TransferBuffer source, int position, int length) {
+  public void fill(long offset, TransferBuffer source, int position, int length) {
     fills.add(new Fill(offset, source, position, length));
   }
 
   @Override
-  public synchronized long commit(long offset, long end, long id) {
+  public long commit(long offset, long end, long id) {
     PageRuns runs = new PageRuns(fills.size());
     for (Fill fill : fills) {
       runs.add((int) (fill.offset - offset), (int) (fill.offset - offset) + fill.length);

@@ -8,6 +8,8 @@ import io.regionfs.model.NodeId;
 import io.regionfs.placement.Placer;
 import io.regionfs.proto.Room;
 import io.regionfs.proto.RoomNeed;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -32,7 +34,7 @@ final class Growth {
 
   private static final int MOST_CHANGES = 64;
   private static final long MOVING_NANOS = TimeUnit.MINUTES.toNanos(1);
-  private static final long MOVING_PAUSE_MILLIS = 20;
+  private static final Duration MOVING_PAUSE = Duration.ofMillis(20);
 
   /**
    * Other writers may take the room first. But ENOSPC can also have a cause that no eviction cures.
@@ -44,6 +46,7 @@ final class Growth {
   /** After this time, the list of nodes shows what a host has freed. */
   private static final long FIGURES_NANOS = TimeUnit.SECONDS.toNanos(2);
 
+  private final Environment environment;
   private final InodeId inode;
   private final ClusterRegions regions;
   private final long offset;
@@ -56,6 +59,7 @@ final class Growth {
 
   /** For an operation that needs memory for a range. */
   Growth(InodeId inode, ClusterRegions regions, long offset, long length) {
+    this.environment = regions.environment();
     this.inode = inode;
     this.regions = regions;
     this.offset = offset;
@@ -129,12 +133,12 @@ final class Growth {
     NodeId host = new NodeId(room.getHost());
     failed.remove(host);
     long expected = room.getFreeBytes() - room.getFreeBytes() / 16;
-    long since = System.nanoTime();
+    long since = environment.nanos();
     // If nothing was evicted, the leader's figures may be old, too.
-    while (System.nanoTime() - since
+    while (environment.nanos() - since
             < (room.getMade() ? 0 : FIGURES_NANOS / MOST_EVICTIONS_ELSEWHERE)
         || (regions.metadata().node(host).freeBytes() < expected
-            && System.nanoTime() - since < FIGURES_NANOS)) {
+            && environment.nanos() - since < FIGURES_NANOS)) {
       pause();
     }
     return true;
@@ -142,7 +146,7 @@ final class Growth {
 
   private void pause() {
     try {
-      Thread.sleep(MOVING_PAUSE_MILLIS);
+      environment.sleep(MOVING_PAUSE);
     } catch (InterruptedException e) {
       throw new FsException(
           Errno.EINTR, "interrupted while file " + inode + " waits for memory", e);
@@ -156,10 +160,10 @@ final class Growth {
   /** A file has backups that nobody has asked for while it moves, perhaps to a host with room. */
   private Layout afterMoves() {
     Layout layout = layoutNow();
-    long since = System.nanoTime();
+    long since = environment.nanos();
     while (layout.wanted() == 1
         && layout.isReplicated()
-        && System.nanoTime() - since < MOVING_NANOS) {
+        && environment.nanos() - since < MOVING_NANOS) {
       pause();
       layout = layoutNow();
     }

@@ -1,5 +1,6 @@
 package io.regionfs.data;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -12,7 +13,6 @@ import io.regionfs.proto.NotPrimary;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcException;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +27,7 @@ final class HomeClient {
 
   private final Homes homes;
   private final NodeId self;
-  private final long clientId = new SecureRandom().nextLong();
+  private final long clientId;
 
   @GuardedBy("this")
   private long lastSequence;
@@ -42,6 +42,7 @@ final class HomeClient {
   HomeClient(Homes homes, NodeId self) {
     this.homes = homes;
     this.self = self;
+    this.clientId = homes.environment().random().nextLong();
   }
 
   /**
@@ -56,6 +57,12 @@ final class HomeClient {
     } finally {
       end(request.getSequence());
     }
+  }
+
+  /** Calls a home once, if it can be reached. Returns whether it has carried out the call. */
+  @CanIgnoreReturnValue
+  boolean tell(NodeId home, HomeCall call) {
+    return homes.tryOnce(home, link -> once(link, call, homes.options().attempt()));
   }
 
   /**
@@ -101,7 +108,7 @@ final class HomeClient {
     private final HomeCall call;
     private final Duration deadline;
     private final boolean againIsAnAnswer;
-    private final long since = System.nanoTime();
+    private final long since = homes.environment().nanos();
     private @Nullable Request request;
 
     /** Whether an attempt may have been carried out although no answer has come. */
@@ -133,7 +140,7 @@ final class HomeClient {
 
     private Request withAge(Request numbered) {
       Request.Builder repeated = numbered.toBuilder();
-      repeated.getHomeBuilder().setUnansweredNanos(System.nanoTime() - since);
+      repeated.getHomeBuilder().setUnansweredNanos(homes.environment().nanos() - since);
       return repeated.build();
     }
 

@@ -33,6 +33,14 @@ record HomeConnection(Connection connection, RpcClient client, boolean knowsLayo
     }
   }
 
+  /**
+   * Closes a connection that has failed. The home refuses what is still under way, transfers and
+   * calls, before it accepts the next connection.
+   */
+  void abandon() {
+    connection.abandon();
+  }
+
   private static boolean isHarmlessWhenLate(HomeCall call) {
     return switch (call.getCallCase()) {
       case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, EXPOSE, CACHE -> true;

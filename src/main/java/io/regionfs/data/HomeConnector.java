@@ -12,13 +12,14 @@ import io.regionfs.rpc.ClusterMember;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.TransferException.Reason;
 import java.net.InetSocketAddress;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,12 +34,13 @@ final class HomeConnector implements AutoCloseable {
   /** A host that is not alive may still answer. But each open file would wait to find that out. */
   private static final long DEAD_HOST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+  private final Environment environment;
   private final NodeId home;
   private final Metadata metadata;
   private final Fabric fabric;
   private final RpcTransport transport;
   private final RemoteOptions options;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Lock lock;
 
   private volatile @Nullable HomeConnection current;
 
@@ -51,15 +53,18 @@ final class HomeConnector implements AutoCloseable {
   @GuardedBy("lock")
   private boolean closed;
 
-  /** When an attempt to connect has last failed, by System.nanoTime; null: none has. */
+  /** When an attempt to connect has last failed, by {@link Environment#nanos}; null: none has. */
   private volatile @Nullable Long failedAt;
 
   HomeConnector(
+      Environment environment,
       NodeId home,
       Metadata metadata,
       Fabric fabric,
       RpcTransport transport,
       RemoteOptions options) {
+    this.environment = environment;
+    this.lock = environment.newLock();
     this.home = home;
     this.metadata = metadata;
     this.fabric = fabric;
@@ -75,7 +80,7 @@ final class HomeConnector implements AutoCloseable {
     }
     ClusterNode node = metadata.node(home);
     Long failed = failedAt;
-    if (!node.alive() && failed != null && System.nanoTime() - failed < DEAD_HOST_PAUSE_NANOS) {
+    if (!node.alive() && failed != null && environment.nanos() - failed < DEAD_HOST_PAUSE_NANOS) {
       metadata.distrustRecentNodes(); // it may have come back a moment ago
       node = metadata.node(home);
       if (!node.alive()) {
@@ -90,7 +95,7 @@ final class HomeConnector implements AutoCloseable {
       failedAt = null;
       return made;
     } catch (TransferException e) {
-      failedAt = System.nanoTime();
+      failedAt = environment.nanos();
       throw e;
     } finally {
       lock.unlock();
@@ -98,7 +103,7 @@ final class HomeConnector implements AutoCloseable {
   }
 
   @GuardedBy("lock")
-  @SuppressWarnings("MustBeClosedChecker") // closed by drop and close
+  @SuppressWarnings("MustBeClosedChecker") // closed by the next call, or by close()
   private HomeConnection open(ClusterNode node) throws TransferException, InterruptedException {
     HomeConnection link = current;
     if (link != null && link.connection().isOpen()) {
@@ -172,14 +177,6 @@ final class HomeConnector implements AutoCloseable {
     if (!node.alive()) {
       throw new TransferException(Reason.DISCONNECTED, node.name() + " is not alive");
     }
-  }
-
-  /**
-   * Closes a connection that has failed. A newer connection stays open. The home refuses what is
-   * still under way, transfers and calls, before it accepts the next connection.
-   */
-  void drop(HomeConnection link) {
-    link.connection().abandon();
   }
 
   @Override

@@ -7,31 +7,34 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.TransferException;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs operations on the homes of regions, and repeats an operation that fails. After a failure of
- * the connection or of a call, it closes the connection, and everything that the home gave out over
- * it becomes invalid. It repeats the operation, with pauses, until one of these happens:
+ * Runs operations on the homes of regions, and repeats an operation that fails. So every attempt
+ * must be safe to repeat. A repetition holds no lock while it pauses.
  *
- * <ul>
- *   <li>The metadata service says that the home is not alive (EIO).
- *   <li>This object has been closed (EIO).
- *   <li>The calling thread is interrupted (EINTR).
- *   <li>An optional time limit has passed (ETIMEDOUT).
- * </ul>
- *
- * <p>So every attempt must be safe to repeat.
+ * <pre>
+ * CONNECTING -> TRYING      there is a connection; the home has fenced the ones before
+ *            -> PAUSING     there is none
+ * TRYING     -> done        the home has answered, also with an errno
+ *            -> PAUSING     the home is busy (EAGAIN); or a transfer or a call has failed, which
+ *                           closes the connection and voids all that the home gave out over it
+ * PAUSING    -> CONNECTING  after a pause that doubles up to 500 ms; under 8 ms if the home is busy
+ *            -> GIVING UP   the home is not alive or this object is closed (EIO); the optional time
+ *                           limit has passed (ETIMEDOUT)
+ * any        -> GIVING UP   the thread is interrupted (EINTR)
+ * GIVING UP  -> failed      at once; but an interrupted operation under a lock first waits until the
+ *                           home has fenced an unanswered attempt
+ * </pre>
  */
 final class Homes implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Homes.class);
@@ -40,6 +43,7 @@ final class Homes implements AutoCloseable {
   private static final int BUSY_PAUSE_MILLIS = 8;
   private static final Duration WORTH_A_WARNING = Duration.ofSeconds(5);
 
+  private final Environment environment;
   private final Metadata metadata;
   private final Fabric fabric;
   private final RpcTransport transport;
@@ -53,11 +57,13 @@ final class Homes implements AutoCloseable {
    * @param traffic counts what is transferred
    */
   Homes(
+      Environment environment,
       Metadata metadata,
       Fabric fabric,
       RpcTransport transport,
       RemoteOptions options,
       RemoteTraffic traffic) {
+    this.environment = environment;
     this.traffic = traffic;
     this.metadata = metadata;
     this.fabric = fabric;
@@ -79,6 +85,10 @@ final class Homes implements AutoCloseable {
     return fabric.limits().atomics() != Atomics.NONE;
   }
 
+  Environment environment() {
+    return environment;
+  }
+
   Metadata metadata() {
     return metadata;
   }
@@ -88,7 +98,7 @@ final class Homes implements AutoCloseable {
   }
 
   Pace pace(NodeId home) {
-    return paces.computeIfAbsent(home, unused -> new Pace());
+    return paces.computeIfAbsent(home, unused -> new Pace(environment));
   }
 
   RemoteTraffic traffic() {
@@ -110,18 +120,17 @@ final class Homes implements AutoCloseable {
         if (closed) {
           throw new FsException(Errno.EIO, "this node has left the cluster");
         }
-        HomeConnector peer = peer(home);
         HomeConnection link = null;
         Exception failure;
         try {
-          link = peer.link();
+          link = peer(home).link();
           unanswered = null; // the home has fenced it
           AttemptGuard.check();
           return attempt.with(link);
         } catch (TransferException | RpcException e) {
           failure = e;
           if (link != null) {
-            peer.drop(link);
+            link.abandon();
             unanswered = link;
           }
         } catch (FsException e) {
@@ -157,17 +166,17 @@ final class Homes implements AutoCloseable {
     if (why.errno() != Errno.EINTR || !AttemptGuard.isSet()) {
       return;
     }
-    long end = System.nanoTime() + Connection.FENCED_AFTER.toNanos();
+    long end = environment.nanos() + Connection.FENCED_AFTER.toNanos();
     try {
-      while (!closed && System.nanoTime() - end < 0 && !connects(home)) {
-        Thread.sleep(LONGEST_PAUSE_MILLIS);
+      while (!closed && environment.nanos() - end < 0 && !tryConnect(home)) {
+        environment.sleep(Duration.ofMillis(LONGEST_PAUSE_MILLIS));
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the mount is being closed
     }
   }
 
-  private boolean connects(NodeId home) throws InterruptedException {
+  private boolean tryConnect(NodeId home) throws InterruptedException {
     try {
       return peer(home).link().connection().isOpen();
     } catch (TransferException | FsException e) {
@@ -177,42 +186,28 @@ final class Homes implements AutoCloseable {
   }
 
   /**
-   * Makes one attempt, for an operation that is not required to succeed. Returns whether it has.
+   * Makes one attempt, for an operation that is not required to succeed. Returns whether it has. An
+   * interrupt stays pending. A call without an answer leaves the connection open, so it must be
+   * harmless when it arrives late.
    */
   @CanIgnoreReturnValue
   boolean tryOnce(NodeId home, Attempt<?> attempt) {
-    HomeConnector peer = peer(home);
-    try {
-      HomeConnection link = peer.link();
-      attempt.with(link);
-      return true;
-    } catch (TransferException | RpcException | FsException e) {
-      LOG.debug("Node {} was not told: {}", home, e.getMessage());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-    return false;
-  }
-
-  /** Makes one attempt, and closes the connection if that fails. */
-  void once(NodeId home, Attempt<?> attempt) throws IOException {
     HomeConnection link = null;
     try {
       link = peer(home).link();
       attempt.with(link);
-    } catch (TransferException | RpcException e) {
-      if (link != null) {
-        drop(home, link);
+      return true;
+    } catch (TransferException | RpcException | FsException | InterruptedException e) {
+      LOG.debug("The only attempt at node {} has failed: {}", home, e.getMessage());
+      if (e instanceof TransferException && link != null) {
+        link.abandon();
       }
-      throw new IOException(e.getMessage(), e);
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted while node " + home + " is awaited", e);
+      if (e instanceof InterruptedException
+          || (e instanceof FsException fs && fs.errno() == Errno.EINTR)) {
+        Thread.currentThread().interrupt();
+      }
+      return false;
     }
-  }
-
-  /** Closes a connection on which a transfer has failed. */
-  void drop(NodeId home, HomeConnection link) {
-    peer(home).drop(link);
   }
 
   private HomeConnector peer(NodeId home) {
@@ -220,14 +215,14 @@ final class Homes implements AutoCloseable {
     return peer != null
         ? peer
         : peers.computeIfAbsent(
-            home, id -> new HomeConnector(id, metadata, fabric, transport, options));
+            home, id -> new HomeConnector(environment, id, metadata, fabric, transport, options));
   }
 
   /** Decides how long one operation pauses after each failure, and when it gives up. */
   private final class Waiting {
     private final NodeId home;
     private final @Nullable Duration limit;
-    private final long since = System.nanoTime();
+    private final long since = environment.nanos();
     private long pauseMillis;
     private boolean warned;
 
@@ -239,7 +234,7 @@ final class Homes implements AutoCloseable {
     void pauseAfter(Exception failure) {
       traffic.retries().increment();
       LOG.debug("Node {} did not do its part: {}", home, failure.getMessage());
-      Duration waited = Duration.ofNanos(System.nanoTime() - since);
+      Duration waited = Duration.ofNanos(environment.nanos() - since);
       if (!metadata.node(home).alive()) {
         throw new FsException(Errno.EIO, "node " + home + " is not alive", failure);
       }
@@ -252,7 +247,9 @@ final class Homes implements AutoCloseable {
       }
       boolean busy = failure instanceof FsException;
       try {
-        Thread.sleep(busy ? ThreadLocalRandom.current().nextInt(BUSY_PAUSE_MILLIS) : pauseMillis);
+        environment.sleep(
+            Duration.ofMillis(
+                busy ? environment.random().nextInt(BUSY_PAUSE_MILLIS) : pauseMillis));
       } catch (InterruptedException e) {
         throw new FsException(Errno.EINTR, "interrupted while node " + home + " is awaited", e);
       }

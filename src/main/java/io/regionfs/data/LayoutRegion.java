@@ -9,6 +9,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.RequestProgress;
 import java.time.Instant;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -26,7 +27,13 @@ public final class LayoutRegion implements Region {
 
   private final InodeId inode;
   private final ClusterRegions regions;
-  private final Object growing = new Object();
+
+  /** Of several threads that need memory, one changes the layout. */
+  private final Lock growing;
+
+  /** Held to replace or close the view. */
+  private final Lock reopening;
+
   private volatile View view;
   private volatile @Nullable Instant notBefore;
   private volatile @Nullable BackupReads backupReads;
@@ -40,6 +47,8 @@ public final class LayoutRegion implements Region {
   LayoutRegion(InodeId inode, Layout layout, Region region, ClusterRegions regions) {
     this.inode = inode;
     this.regions = regions;
+    this.growing = regions.environment().newLock();
+    this.reopening = regions.environment().newLock();
     this.view = new View(layout, region);
   }
 
@@ -79,9 +88,7 @@ public final class LayoutRegion implements Region {
       Layout tried = next != null ? next : at.layout;
       if (failed.failure().errno() == Errno.ENOSPC && length > 0) {
         growth = growth != null ? growth : new Growth(inode, regions, offset, length);
-        synchronized (growing) { // of several threads that need memory, one changes the layout
-          next = growth.makeRoom(tried, failed);
-        }
+        next = makeRoom(growth, tried, failed);
       } else {
         Layout newer = retry.after(failed, tried);
         next = newer != null ? newer : next;
@@ -89,17 +96,36 @@ public final class LayoutRegion implements Region {
     }
   }
 
-  private synchronized View reopen(View failed, Layout layout) {
-    if (view.region.equals(failed.region)) {
-      Region region = regions.openParts(inode, layout, null);
-      Instant time = notBefore;
-      if (time != null) {
-        region.noEarlierThan(time);
-      }
-      view = new View(layout, region);
-      failed.region.close();
+  private @Nullable Layout makeRoom(Growth growth, Layout tried, PartFailure full) {
+    try {
+      growing.lockInterruptibly();
+    } catch (InterruptedException e) {
+      throw new FsException(
+          Errno.EINTR, "interrupted while file " + inode + " waits for memory", e);
     }
-    return view;
+    try {
+      return growth.makeRoom(tried, full);
+    } finally {
+      growing.unlock();
+    }
+  }
+
+  private View reopen(View failed, Layout layout) {
+    reopening.lock();
+    try {
+      if (view.region.equals(failed.region)) {
+        Region region = regions.openParts(inode, layout, null);
+        Instant time = notBefore;
+        if (time != null) {
+          region.noEarlierThan(time);
+        }
+        view = new View(layout, region);
+        failed.region.close();
+      }
+      return view;
+    } finally {
+      reopening.unlock();
+    }
   }
 
   void run(long offset, long length, Consumer<Region> operation) {
@@ -163,7 +189,7 @@ public final class LayoutRegion implements Region {
     private final int position;
     private final int length;
     private final long id;
-    private final long since = System.nanoTime();
+    private final long since = regions.environment().nanos();
     private final NodeId firstHome = view.layout.home();
     private boolean attempted;
     private boolean elsewhere;
@@ -179,7 +205,8 @@ public final class LayoutRegion implements Region {
       elsewhere |= !view.layout.home().equals(firstHome);
       long made =
           attempted
-              ? region.findAppend(new AppendQuery(id, System.nanoTime() - since, elsewhere, false))
+              ? region.findAppend(
+                  new AppendQuery(id, regions.environment().nanos() - since, elsewhere, false))
               : -1;
       attempted = true;
       RequestProgress.of(RequestProgress.Change.APPEND).attemptingAt(view.layout.home());
@@ -194,7 +221,7 @@ public final class LayoutRegion implements Region {
             region.findAppend(
                 new AppendQuery(
                     append.id(),
-                    System.nanoTime() - append.since(),
+                    regions.environment().nanos() - append.since(),
                     append.mayBeElsewhere(view.layout),
                     true)));
   }
@@ -203,15 +230,15 @@ public final class LayoutRegion implements Region {
   public long copyFrom(Region source, long from, long to, long length) {
     if (!(source instanceof LayoutRegion file)
         || !(file.view.region instanceof RemoteRegion other)
-        || !file.isStillIn(other)) {
+        || !file.confirmStillIn(other)) {
       return NOT_AT_HOME;
     }
     long copied = follow(to, length, region -> copyAtHome(region, other, from, to, length));
-    return copied == NOT_AT_HOME || file.isStillIn(other) ? copied : NOT_AT_HOME;
+    return copied == NOT_AT_HOME || file.confirmStillIn(other) ? copied : NOT_AT_HOME;
   }
 
   /** The host that copies reads one region, whatever the source's layout has become. */
-  private boolean isStillIn(Region region) {
+  private boolean confirmStillIn(Region region) {
     RegionStat unused = stat();
     return view.region.equals(region);
   }
@@ -300,7 +327,12 @@ public final class LayoutRegion implements Region {
   }
 
   @Override
-  public synchronized void close() {
-    view.region.close();
+  public void close() {
+    reopening.lock();
+    try {
+      view.region.close();
+    } finally {
+      reopening.unlock();
+    }
   }
 }

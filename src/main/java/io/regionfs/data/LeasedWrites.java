@@ -2,8 +2,9 @@ package io.regionfs.data;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.threads.Environment;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,7 +23,7 @@ final class LeasedWrites {
   private final WriteLeases leases;
 
   /** Held to take a lease or to drop one. */
-  private final ReentrantLock changing = new ReentrantLock();
+  private final Lock changing;
 
   private volatile @Nullable WriteLease lease;
 
@@ -32,7 +33,8 @@ final class LeasedWrites {
   /** After so many writes, this host asks for a lease. Changes while {@link #changing} is held. */
   private volatile int enough = FIRST_WRITES;
 
-  LeasedWrites(RemoteRegion region, WriteLeases leases) {
+  LeasedWrites(Environment environment, RemoteRegion region, WriteLeases leases) {
+    this.changing = environment.newLock();
     this.region = region;
     this.leases = leases;
   }

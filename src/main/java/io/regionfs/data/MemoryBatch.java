@@ -23,7 +23,7 @@ public final class MemoryBatch {
    * 112  mtime, ctime   written to the slot from here
    * </pre>
    */
-  static final int SCRATCH_BYTES = 128;
+  private static final int SCRATCH_BYTES = Workspace.BYTES;
 
   /** One operation of the device stays free, for the times. */
   public static final int MAX_OPERATIONS = SCRATCH_BYTES / Long.BYTES - 2;
@@ -66,14 +66,11 @@ public final class MemoryBatch {
   private @Nullable HomeConnection required;
   private @Nullable HomeConnection used;
 
-  /**
-   * @param at where in {@code scratch} this batch has {@link #SCRATCH_BYTES} of registered memory
-   */
-  MemoryBatch(Batch device, ByteBuffer scratch, int at, int key) {
-    this.device = device;
-    this.scratchOwner = scratch;
-    this.scratch = Memory.addressOf(scratch) + at;
-    this.scratchKey = key;
+  MemoryBatch(Workspace work) {
+    this.device = work.batch();
+    this.scratchOwner = work.owner();
+    this.scratch = work.address();
+    this.scratchKey = work.key();
   }
 
   /** Removes all operations, and what {@link #require} asked for. */

@@ -57,8 +57,11 @@ final class MultipartRegion implements Region {
     return end <= size.bytes() ? size : readSize();
   }
 
-  /** Whether the file had this size all the time while the pieces were transferred. */
-  private boolean hasLasted(KnownSize size, List<Piece> pieces) {
+  /**
+   * Whether the file had this size all the time while the pieces were transferred. May read the
+   * size again.
+   */
+  private boolean confirmSize(KnownSize size, List<Piece> pieces) {
     return size.isConfirmedBy(parts, pieces) || size.lastedUntil(readSize());
   }
 
@@ -82,7 +85,7 @@ final class MultipartRegion implements Region {
 
       parts.forEach(
           pieces, (part, piece) -> read(part, piece, buffer.from((int) (piece.offset() - offset))));
-      if (hasLasted(size, pieces)) {
+      if (confirmSize(size, pieces)) {
         sink.accept(buffer.address(), (int) (end - offset));
         return;
       }
@@ -114,7 +117,7 @@ final class MultipartRegion implements Region {
         List<Piece> pieces = parts.pieces(offset, end);
         reserve(pieces);
         overwrite(pieces, source, position - offset);
-        done = hasLasted(size, pieces);
+        done = confirmSize(size, pieces);
       } else {
         done =
             SizeChange.call(
@@ -192,7 +195,7 @@ final class MultipartRegion implements Region {
         pieces.addAll(parts.pieces(offset + runs.start(run), end));
       }
       overwrite(pieces, source, position - offset);
-    } while (!hasLasted(size, pieces));
+    } while (!confirmSize(size, pieces));
   }
 
   @Override

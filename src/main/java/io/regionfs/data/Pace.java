@@ -1,5 +1,6 @@
 package io.regionfs.data;
 
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.TransferException;
 import java.util.concurrent.TimeUnit;
 
@@ -24,8 +25,13 @@ final class Pace {
   /** A link may let a burst through, so a few quick pieces prove nothing. */
   private static final long STEADY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+  private final Environment environment;
   private volatile long pieceBytes = UNLIMITED;
   private volatile long changedAt;
+
+  Pace(Environment environment) {
+    this.environment = environment;
+  }
 
   /** Whether a batch with so many bytes has to be executed before it gets more. */
   boolean exceeds(long bytes, long more) {
@@ -40,7 +46,7 @@ final class Pace {
 
   /** Returns the argument for {@link #onDone}. Reads no clock while there is no limit. */
   long start() {
-    return pieceBytes == UNLIMITED ? 0 : System.nanoTime();
+    return pieceBytes == UNLIMITED ? 0 : environment.nanos();
   }
 
   void onDone(long start, long bytes) {
@@ -48,7 +54,7 @@ final class Pace {
     if (start == 0 || limit == UNLIMITED) {
       return;
     }
-    long now = System.nanoTime();
+    long now = environment.nanos();
     if (now - start > SLOW_NANOS) {
       change(limit / 2);
     } else if (now - start < QUICK_NANOS && 2 * bytes >= limit && now - changedAt > STEADY_NANOS) {
@@ -57,7 +63,7 @@ final class Pace {
   }
 
   private void change(long bytes) {
-    changedAt = System.nanoTime();
+    changedAt = environment.nanos();
     pieceBytes = Math.max(LEAST_BYTES, bytes);
   }
 

@@ -2,6 +2,7 @@ package io.regionfs.data;
 
 import io.regionfs.model.Layout;
 import io.regionfs.model.RegionStat;
+import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -14,7 +15,7 @@ import java.util.function.Function;
  * The open regions of a file's parts, and which of them has which bytes. A failure of a region is
  * thrown as a {@link PartFailure}.
  */
-record Parts(Layout layout, List<Region> regions) {
+record Parts(Environment environment, Layout layout, List<Region> regions) {
   /** The part that has the file's size. */
   static final int FIRST = 0;
 
@@ -80,7 +81,7 @@ record Parts(Layout layout, List<Region> regions) {
     pieces.forEach(piece -> byPart.computeIfAbsent(piece.part, p -> new ArrayList<>()).add(piece));
     List<Runnable> works = new ArrayList<>();
     byPart.values().forEach(some -> works.add(() -> some.forEach(one)));
-    FanOut.run(works);
+    FanOut.run(environment, works);
   }
 
   /** The size of the first part, the memory of all, and the latest times. */

@@ -13,10 +13,11 @@ import org.jspecify.annotations.Nullable;
 record RemoteAccess(
     Homes homes,
     HomeClient caller,
-    Workspaces workspaces,
+    ScratchPool<Workspace> workspaces,
     @Nullable WriteLeases leases,
     @Nullable Duration giveUpAfter) {
-  static RemoteAccess to(Homes homes, Workspaces workspaces, @Nullable WriteLeases leases) {
+  static RemoteAccess to(
+      Homes homes, ScratchPool<Workspace> workspaces, @Nullable WriteLeases leases) {
     NodeId self = leases == null ? NodeId.NONE : leases.self();
     return new RemoteAccess(
         homes, new HomeClient(homes, self), workspaces, leases, homes.options().giveUpAfter());

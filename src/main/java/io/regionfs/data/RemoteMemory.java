@@ -54,7 +54,7 @@ public final class RemoteMemory implements AutoCloseable {
   private final InodeId inode;
   private final LayoutRegion file;
   private final Homes homes;
-  private final MemoryBatches batches;
+  private final ScratchPool<MemoryBatch> batches;
 
   /** The deadline for fewer bytes than 2 to the power of the index. */
   private final Duration[] deadlines = new Duration[DEADLINES];
@@ -63,7 +63,7 @@ public final class RemoteMemory implements AutoCloseable {
   private volatile long stampedMillis;
 
   /** {@link #close} closes the file, whose parts are all at other hosts. */
-  RemoteMemory(InodeId inode, LayoutRegion file, Homes homes, MemoryBatches batches) {
+  RemoteMemory(InodeId inode, LayoutRegion file, Homes homes, ScratchPool<MemoryBatch> batches) {
     this.inode = inode;
     this.file = file;
     this.homes = homes;
@@ -296,7 +296,7 @@ public final class RemoteMemory implements AutoCloseable {
     begin(batch, link);
     boolean byCall = batch.hasAtomics() && at.region.isSizeSwappedByCall();
     boolean called = false;
-    long now = System.currentTimeMillis();
+    long now = homes.environment().timeOfDayMillis();
     boolean stamps = batch.changes() && now != stampedMillis;
     try {
       Pace pace = at.pace();

@@ -3,6 +3,7 @@ package io.regionfs.data;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.Region.Turn;
 import io.regionfs.data.Transfer.Local;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
@@ -28,7 +29,7 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.TransferException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,7 +52,7 @@ final class RemoteRegion implements Region {
   private final @Nullable LeasedWrites leased;
 
   /** Held while attaching. */
-  private final ReentrantLock attaching = new ReentrantLock();
+  private final Lock attaching;
 
   private volatile @Nullable RemoteRegionState state;
 
@@ -62,7 +63,7 @@ final class RemoteRegion implements Region {
    * @param home the host that has the region, or a copy of it
    */
   RemoteRegion(CallTarget target, NodeId home, boolean mayBeNew, RemoteAccess access) {
-    this(target, home, mayBeNew, access, new RemoteWriter());
+    this(target, home, mayBeNew, access, new RemoteWriter(access.homes().environment()));
   }
 
   private RemoteRegion(
@@ -72,6 +73,7 @@ final class RemoteRegion implements Region {
     this.mayBeNew = mayBeNew;
     this.access = access;
     this.homes = access.homes();
+    this.attaching = homes.environment().newLock();
     this.caller = access.caller();
     this.writer = writer;
     this.overwriter = new RemotePageWriter(writer);
@@ -85,7 +87,7 @@ final class RemoteRegion implements Region {
             homes.traffic(),
             homes.pace(home));
     WriteLeases leases = access.leases();
-    this.leased = leases == null ? null : new LeasedWrites(this, leases);
+    this.leased = leases == null ? null : new LeasedWrites(homes.environment(), this, leases);
   }
 
   /**
@@ -122,11 +124,12 @@ final class RemoteRegion implements Region {
    * Attaches to the region. The home creates the region if it does not have it and it may be new.
    */
   void attach() {
-    homes.untilDone(home, access.giveUpAfter(), this::attached);
+    homes.untilDone(home, access.giveUpAfter(), this::ensureAttached);
   }
 
   /** What this host knows of the region over this connection. Attaches first if necessary. */
-  RemoteRegionState attached(HomeConnection link) throws RpcException, InterruptedException {
+  private RemoteRegionState ensureAttached(HomeConnection link)
+      throws RpcException, InterruptedException {
     RemoteRegionState known = state;
     if (known != null && known.link().equals(link)) {
       return known;
@@ -173,11 +176,10 @@ final class RemoteRegion implements Region {
     return caller.replyOf(home, target.complete(call).build(), deadline(0));
   }
 
-  /** Calls the home once, if it can be reached. Returns whether it has carried out the call. */
+  /** As {@link HomeClient#tell}. */
   @CanIgnoreReturnValue
   boolean tell(HomeCall.Builder call) {
-    return homes.tryOnce(
-        home, link -> caller.once(link, target.complete(call).build(), deadline(0)));
+    return caller.tell(home, target.complete(call).build());
   }
 
   /** As {@link RemoteWriter#prepare}. */
@@ -202,7 +204,7 @@ final class RemoteRegion implements Region {
         home,
         access.giveUpAfter(),
         link -> {
-          try (Transfer transfer = transfers.begin(attached(link))) {
+          try (Transfer transfer = transfers.begin(ensureAttached(link))) {
             return attempt.with(transfer);
           }
         });
@@ -232,7 +234,7 @@ final class RemoteRegion implements Region {
       return;
     }
     Local local = local(source, position, length);
-    if (writesByLease(offset, length, new Write(offset, source, position, length))) {
+    if (tryWriteByLease(offset, length, new Write(offset, source, position, length))) {
       return;
     }
     untilDone(
@@ -246,7 +248,7 @@ final class RemoteRegion implements Region {
   public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
     OffsetChecks.checkWrite(offset, runs.last());
     Local local = local(source, position, runs.last());
-    if (writesByLease(offset, 0, place -> place.overwrite(offset, source, position, runs))) {
+    if (tryWriteByLease(offset, 0, place -> place.overwrite(offset, source, position, runs))) {
       return;
     }
     untilDone(
@@ -280,7 +282,7 @@ final class RemoteRegion implements Region {
   }
 
   /** Returns false if the home has to carry out the write, or if it has no copies. */
-  private boolean writesByLease(long offset, int length, LeasedWrite change) {
+  private boolean tryWriteByLease(long offset, int length, LeasedWrite change) {
     return leased != null && isWrittenByHome() && leased.write(offset, length, change);
   }
 
@@ -361,6 +363,14 @@ final class RemoteRegion implements Region {
   public long sizeWordSeen() {
     RemoteRegionState at = state;
     return at == null ? RemoteRegionState.UNKNOWN : at.sizeWord();
+  }
+
+  /** For what a write has seen on another way to the home. {@link KnownSize} relies on it. */
+  void noteSizeWord(long word) {
+    RemoteRegionState at = state;
+    if (at != null) {
+      at.sizeWord(word);
+    }
   }
 
   @Override

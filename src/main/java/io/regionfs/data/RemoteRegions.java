@@ -24,6 +24,7 @@ import io.regionfs.proto.Staged;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Fabric;
@@ -32,7 +33,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -43,11 +43,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RemoteRegions implements Regions {
 
-  private static final long MOVING_PAUSE_MILLIS = 2;
+  private static final Duration MOVING_PAUSE = Duration.ofMillis(2);
 
   /** A reader then turns to the primary. */
   private static final Duration BACKUP_TIMEOUT = Duration.ofMillis(500);
 
+  private final Environment environment;
   private final Fabric fabric;
   private final Homes homes;
 
@@ -58,7 +59,7 @@ public final class RemoteRegions implements Regions {
   private final Homes homesOfLeases;
 
   private final HomeClient caller;
-  private final Workspaces workspaces;
+  private final ScratchPool<Workspace> workspaces;
 
   /** For regions that this host opens as their user. */
   private final RemoteAccess access;
@@ -66,37 +67,47 @@ public final class RemoteRegions implements Regions {
   /** For copies. */
   private final RemoteAccess plainAccess;
 
-  private final MemoryBatches batches;
+  private final ScratchPool<MemoryBatch> batches;
 
   private final SmallFileCalls smallFiles;
 
   public RemoteRegions(
-      Metadata metadata, Fabric fabric, RpcTransport transport, RemoteOptions options) {
-    this(metadata, fabric, transport, options, null);
+      Environment environment,
+      Metadata metadata,
+      Fabric fabric,
+      RpcTransport transport,
+      RemoteOptions options) {
+    this(environment, metadata, fabric, transport, options, null);
   }
 
   /**
    * @param leases null: homes cannot call this host, so it takes no write leases
    */
   public RemoteRegions(
+      Environment environment,
       Metadata metadata,
       Fabric fabric,
       RpcTransport transport,
       RemoteOptions options,
       @Nullable WriteLeases leases) {
+    this.environment = environment;
     this.fabric = fabric;
     RemoteTraffic traffic = new RemoteTraffic();
-    this.homes = new Homes(metadata, fabric, transport, options, traffic);
-    this.homesOfLeases = new Homes(metadata, fabric, transport, options, traffic);
-    this.workspaces = new Workspaces(fabric);
+    this.homes = new Homes(environment, metadata, fabric, transport, options, traffic);
+    this.homesOfLeases = new Homes(environment, metadata, fabric, transport, options, traffic);
+    this.workspaces = new ScratchPool<>(fabric, workspace -> workspace);
     this.access = RemoteAccess.to(homes, workspaces, leases);
     this.plainAccess = RemoteAccess.to(homes, workspaces, null);
     this.caller = access.caller();
     if (leases != null) {
       leases.writeBy(RemoteAccess.to(homesOfLeases, workspaces, null));
     }
-    this.batches = new MemoryBatches(fabric);
+    this.batches = new ScratchPool<>(fabric, MemoryBatch::new);
     this.smallFiles = new SmallFileCalls(fabric, homes, caller);
+  }
+
+  public Environment environment() {
+    return environment;
   }
 
   @Override
@@ -107,14 +118,14 @@ public final class RemoteRegions implements Regions {
 
   @Override
   public long fence(InodeId inode, NodeId host, long layoutVersion) {
-    HomeCall call = HomeCall.newBuilder().setInode(inode.value()).setFence(layoutVersion).build();
+    HomeCall call = about(inode).setFence(layoutVersion).build();
     return ask(host, call).getFenced().getFreeBytes();
   }
 
   @Override
   @MustBeClosed
   public Region beginPart(InodeId inode, NodeId host, long layoutVersion, long bytes) {
-    long number = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+    long number = environment.random().nextLong(1, Long.MAX_VALUE);
     BeginPart.Builder part = BeginPart.newBuilder().setLayoutVersion(layoutVersion).setBytes(bytes);
     var unused = ask(host, copyCall(inode, number).setBeginPart(part).build());
     return openCopy(inode, host, number);
@@ -143,11 +154,7 @@ public final class RemoteRegions implements Regions {
 
   @Override
   public Map<NodeId, Long> equalBackups(InodeId inode, NodeId primary) {
-    HomeCall call =
-        HomeCall.newBuilder()
-            .setInode(inode.value())
-            .setEqualBackups(Ping.getDefaultInstance())
-            .build();
+    HomeCall call = about(inode).setEqualBackups(Ping.getDefaultInstance()).build();
     return ask(primary, call).getWriteLease().getCopiesList().stream()
         .collect(Collectors.toMap(place -> new NodeId(place.getNode()), CopyPlace::getNumber));
   }
@@ -161,19 +168,19 @@ public final class RemoteRegions implements Regions {
   /** Has another host begin an empty copy of a region whose home is {@code home}. */
   public void makeCopy(InodeId inode, NodeId host, long number, NodeId home) {
     HomeCall.Builder call = copyCall(inode, number).setMakeCopy(home.value());
-    var unused = caller.untilAnswered(host, call.build(), homes.options().attempt());
+    var unused = ask(host, call.build());
   }
 
   /** Makes the copy that a former home has left at another host one of this home. */
   public CopyAdopted adoptCopy(InodeId inode, NodeId host, long number, AdoptCopy ask) {
     HomeCall call = copyCall(inode, number).setAdoptCopy(ask).build();
-    return caller.untilAnswered(host, call, homes.options().attempt()).getCopyAdopted();
+    return ask(host, call).getCopyAdopted();
   }
 
   /** Gives a copy another number. Who knows only the old one cannot change the copy any more. */
   public void renumberCopy(InodeId inode, NodeId host, long number, long now) {
     HomeCall.Builder call = copyCall(inode, number).setRenumberCopy(now);
-    var unused = caller.untilAnswered(host, call.build(), homes.options().attempt());
+    var unused = ask(host, call.build());
   }
 
   /**
@@ -181,32 +188,28 @@ public final class RemoteRegions implements Regions {
    * has reached all copies.
    */
   public boolean recallWriteLease(InodeId inode, NodeId holder, long lease) {
-    HomeCall call =
-        HomeCall.newBuilder().setInode(inode.value()).setRecallWriteLease(lease).build();
-    return caller
-        .untilAnswered(holder, call, homes.options().attempt())
-        .getWriteLeaseEnd()
-        .getComplete();
+    HomeCall call = about(inode).setRecallWriteLease(lease).build();
+    return ask(holder, call).getWriteLeaseEnd().getComplete();
   }
 
   /** Best effort: the host also finds out by itself that nobody needs the copy. */
   public void dropCopy(InodeId inode, NodeId host, long number) {
     HomeCall call = copyCall(inode, number).setDropCopy(Ping.getDefaultInstance()).build();
-    homes.tryOnce(host, link -> caller.once(link, call, homes.options().attempt()));
+    caller.tell(host, call);
+  }
+
+  private static HomeCall.Builder about(InodeId inode) {
+    return HomeCall.newBuilder().setInode(inode.value());
   }
 
   private static HomeCall.Builder copyCall(InodeId inode, long number) {
-    return HomeCall.newBuilder().setInode(inode.value()).setCopy(number);
+    return about(inode).setCopy(number);
   }
 
   @Override
   public void replaceLost(InodeId inode, NodeId copy) {
-    HomeCall call =
-        HomeCall.newBuilder()
-            .setInode(inode.value())
-            .setReplaceLost(Ping.getDefaultInstance())
-            .build();
-    var unused = caller.untilAnswered(copy, call, homes.options().attempt());
+    HomeCall call = about(inode).setReplaceLost(Ping.getDefaultInstance()).build();
+    var unused = ask(copy, call);
   }
 
   /**
@@ -216,14 +219,14 @@ public final class RemoteRegions implements Regions {
   public HomeReply findMissing(List<InodeId> inodes, NodeId home, NodeId self) {
     HomeCall call =
         HomeCall.newBuilder().setFindMissing(list(inodes)).setSender(self.value()).build();
-    return caller.untilAnswered(home, call, homes.options().attempt());
+    return ask(home, call);
   }
 
   /** Tells a host that {@code self} has lost its bytes of these files. */
   public void reportLost(List<InodeId> inodes, NodeId host, NodeId self) {
     HomeCall call =
         HomeCall.newBuilder().setReportLost(list(inodes)).setSender(self.value()).build();
-    var unused = caller.untilAnswered(host, call, homes.options().attempt());
+    var unused = ask(host, call);
   }
 
   private static InodeList list(List<InodeId> inodes) {
@@ -234,24 +237,23 @@ public final class RemoteRegions implements Regions {
 
   @Override
   public void keepCopies(InodeId inode, NodeId home, int wanted) {
-    HomeCall call = HomeCall.newBuilder().setInode(inode.value()).setKeepCopies(wanted).build();
-    var unused = caller.untilAnswered(home, call, homes.options().attempt());
+    HomeCall call = about(inode).setKeepCopies(wanted).build();
+    var unused = ask(home, call);
   }
 
   /** Opens a region that exists, for a program that uses it as memory. The caller closes it. */
   @MustBeClosed
   @SuppressWarnings("MustBeClosedChecker") // closed with the result
   public RemoteMemory openMemory(InodeId inode, Layout layout) {
-    LayoutRegion file = new ClusterRegions(this, homes.metadata()).open(inode, layout, false);
+    LayoutRegion file =
+        new ClusterRegions(environment, this, homes.metadata()).open(inode, layout, false);
     return new RemoteMemory(inode, file, homes, batches);
   }
 
   @Override
   public RegionStat stat(InodeId inode, NodeId home) {
-    HomeCall call =
-        HomeCall.newBuilder().setInode(inode.value()).setStat(Ping.getDefaultInstance()).build();
-    return Messages.regionStat(
-        caller.untilAnswered(home, call, homes.options().attempt()).getStat());
+    HomeCall call = about(inode).setStat(Ping.getDefaultInstance()).build();
+    return Messages.regionStat(ask(home, call).getStat());
   }
 
   @Override
@@ -273,7 +275,7 @@ public final class RemoteRegions implements Regions {
   /** Makes a call about cached replicas once, if the host can be reached. */
   public void tellCache(NodeId host, CacheCall.Builder ask) {
     HomeCall call = HomeCall.newBuilder().setCache(ask).build();
-    homes.tryOnce(host, link -> caller.once(link, call, homes.options().attempt()));
+    caller.tell(host, call);
   }
 
   /** Repeats a call about cached replicas until a host answers it. */
@@ -283,7 +285,7 @@ public final class RemoteRegions implements Regions {
 
   /** Asks a home for a step of giving a region to this host. */
   public HomeReply handOver(InodeId inode, NodeId home, HandOver step, Duration deadline) {
-    HomeCall call = HomeCall.newBuilder().setInode(inode.value()).setHandOver(step).build();
+    HomeCall call = about(inode).setHandOver(step).build();
     return caller.untilAnswered(home, call, deadline);
   }
 
@@ -292,12 +294,12 @@ public final class RemoteRegions implements Regions {
     TakeOver ask =
         TakeOver.newBuilder()
             .setFrom(from.value())
-            .setTicket(ThreadLocalRandom.current().nextLong())
+            .setTicket(environment.random().nextLong())
             .build();
-    HomeCall call = HomeCall.newBuilder().setInode(inode.value()).setTakeOver(ask).build();
+    HomeCall call = about(inode).setTakeOver(ask).build();
     TakeOverProgress progress = TakeOverProgress.getDefaultInstance();
     while (!progress.getFinished()) {
-      progress = caller.untilAnswered(to, call, homes.options().attempt()).getTakeOver();
+      progress = ask(to, call).getTakeOver();
       pause(inode);
     }
     if (progress.getErrno() != 0) {
@@ -305,9 +307,9 @@ public final class RemoteRegions implements Regions {
     }
   }
 
-  private static void pause(InodeId inode) {
+  private void pause(InodeId inode) {
     try {
-      Thread.sleep(MOVING_PAUSE_MILLIS);
+      environment.sleep(MOVING_PAUSE);
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "interrupted while region " + inode + " moves", e);
     }
@@ -335,7 +337,7 @@ public final class RemoteRegions implements Regions {
         link -> {
           Staged place = caller.once(link, open, homes.options().attempt()).getStaged();
           MappedBuffer buffer = MappedBuffer.make(fabric, RemoteRing.BUFFER_BYTES);
-          return new RemoteRing(homes, host, link, place, bytes, buffer);
+          return new RemoteRing(homes.options().attempt(), host, link, place, bytes, buffer);
         });
   }
 
@@ -347,14 +349,19 @@ public final class RemoteRegions implements Regions {
    */
   public void readExposed(NodeId host, long address, int key, long target, int length) {
     try (RegisteredMemory memory = fabric.register(target, length, Access.LOCAL)) {
-      homes.once(
-          host,
+      Homes.Attempt<Boolean> read =
           link -> {
             Batch batch = link.connection().newBatch();
             batch.read(target, memory.localKey(), address, key, length);
             link.connection().execute(batch, homes.options().attemptFor(length));
             return true;
-          });
+          };
+      if (!homes.tryOnce(host, read)) {
+        throw Thread.interrupted()
+            ? new FsException(Errno.EINTR, "interrupted while node " + host + " is read")
+            : new FsException(
+                Errno.EOPNOTSUPP, "node " + host + " was not read: the transfer has failed");
+      }
       homes.traffic().oneSided().read(length);
     } catch (IOException e) {
       throw new FsException(Errno.EOPNOTSUPP, "node " + host + " was not read: " + e, e);
@@ -368,9 +375,8 @@ public final class RemoteRegions implements Regions {
 
   @Override
   public void drop(InodeId inode, NodeId home) {
-    HomeCall call =
-        HomeCall.newBuilder().setInode(inode.value()).setDrop(Ping.getDefaultInstance()).build();
-    homes.tryOnce(home, link -> caller.once(link, call, homes.options().attempt()));
+    HomeCall call = about(inode).setDrop(Ping.getDefaultInstance()).build();
+    caller.tell(home, call);
   }
 
   /** These are the regions of others. */

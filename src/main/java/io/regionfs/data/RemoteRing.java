@@ -7,6 +7,7 @@ import io.regionfs.posix.Memory;
 import io.regionfs.proto.Staged;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.TransferException;
+import java.time.Duration;
 
 /**
  * Memory of another host that this host fills one-sided, round and round. It is reached over one
@@ -16,7 +17,7 @@ import io.regionfs.verbs.TransferException;
 public final class RemoteRing implements AutoCloseable {
   static final int BUFFER_BYTES = 128 << 10;
 
-  private final Homes homes;
+  private final Duration deadline;
   private final NodeId host;
   private final HomeConnection link;
   private final Staged place;
@@ -28,13 +29,13 @@ public final class RemoteRing implements AutoCloseable {
    * @param buffer of {@link #BUFFER_BYTES}; closed with this object
    */
   RemoteRing(
-      Homes homes,
+      Duration deadline,
       NodeId host,
       HomeConnection link,
       Staged place,
       int ringBytes,
       MappedBuffer buffer) {
-    this.homes = homes;
+    this.deadline = deadline;
     this.host = host;
     this.link = link;
     this.place = place;
@@ -65,9 +66,9 @@ public final class RemoteRing implements AutoCloseable {
     // A write may complete before its bytes are in place. A read after it completes when they are.
     batch.read(buffer.address() + length, buffer.key(), target + length - 1, place.getKey(), 1);
     try {
-      link.connection().executeUninterruptibly(batch, homes.options().attempt());
+      link.connection().executeUninterruptibly(batch, deadline);
     } catch (TransferException e) {
-      homes.drop(host, link);
+      link.abandon();
       throw new FsException(Errno.EIO, "node " + host + " was not written: " + e.getMessage(), e);
     }
   }

@@ -11,6 +11,7 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Truncate;
 import io.regionfs.rpc.RpcException;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.TransferException;
 import java.time.Instant;
 import java.util.concurrent.atomic.AtomicLong;
@@ -71,7 +72,10 @@ final class RemoteWriter {
   /** Whether nobody else changes the region while this object writes. */
   private final boolean alone;
 
-  RemoteWriter() {
+  private final Environment environment;
+
+  RemoteWriter(Environment environment) {
+    this.environment = environment;
     floor = new AtomicLong(Long.MIN_VALUE);
     alone = false;
   }
@@ -81,6 +85,7 @@ final class RemoteWriter {
    * concerns both objects.
    */
   RemoteWriter(RemoteWriter other) {
+    environment = other.environment;
     floor = other.floor;
     alone = true;
     pieceBytes = other.pieceBytes;
@@ -202,7 +207,7 @@ final class RemoteWriter {
     transfer.readSlot();
     transfer.execute(length);
     long seen = transfer.slotRead();
-    long now = Slot.nanos(Instant.now());
+    long now = Slot.nanos(environment.timeOfDay());
     boolean timesAreOff = time == 0 && isOff(transfer.slot(Slot.MTIME), now);
     long found = seen;
     if (swaps) {
@@ -260,7 +265,7 @@ final class RemoteWriter {
 
   /** The time of a change that happens now; 0 if mtime is hardly older. */
   private long timeToWrite(RemoteRegionState region) {
-    long now = Slot.nanos(Instant.now());
+    long now = Slot.nanos(environment.timeOfDay());
     long time = Slot.after(Math.max(region.ctimeNanos(), floor.get()), now);
     // If the clock is behind the last change, the difference does not tell how old mtime is.
     return time != now || isOff(region.mtimeNanos(), now) ? time : 0;
@@ -337,7 +342,7 @@ final class RemoteWriter {
    * change, the time is just after that change.
    */
   void stamp(Transfer transfer) {
-    long now = Slot.nanos(Instant.now());
+    long now = Slot.nanos(environment.timeOfDay());
     long nanos = Slot.after(Math.max(transfer.region().ctimeNanos(), floor.get()), now);
     transfer.writeTimes(nanos);
   }

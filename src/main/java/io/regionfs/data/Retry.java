@@ -9,8 +9,8 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -20,7 +20,24 @@ import org.slf4j.LoggerFactory;
  * Decides whether one operation on a file is repeated after a failure, and under which layout. A
  * host refuses with a {@link NotPrimaryException} if it does not have the part, or if the caller's
  * layout is too old. The metadata service then has a newer layout, or the part is lost. Hosts of
- * the former release and dead ones give a plain EIO, after which only time tells. For one thread.
+ * the former release and dead ones give a plain EIO, after which only time tells. For one thread,
+ * which holds no lock while it waits here.
+ *
+ * <pre>
+ * FAILED    -> next attempt  EAGAIN: after a pause, with the same regions
+ *           -> OUTDATED      the refusal names a newer version of the layout
+ *           -> LOCATING      any other EIO
+ *           -> failed        any other errno
+ * OUTDATED  -> next attempt  the service has that version; after 10 s this host raises it itself
+ * LOCATING  -> next attempt  the primary is alive, or a backup has taken over
+ *           -> LOST          the primary is dead, and no backup is in sync or none takes over in 30 s;
+ *                            or it has refused four times under the service's layout
+ * LOST      -> next attempt  the file is sealed, and a host restores it from its cached replica
+ *           -> failed        otherwise
+ * </pre>
+ *
+ * <p>An interrupt ends each wait with EINTR. The mount's timeout ends each with ETIMEDOUT or the
+ * first failure, except the wait for a backup.
  */
 final class Retry {
   private static final Logger LOG = LoggerFactory.getLogger(Retry.class);
@@ -44,11 +61,12 @@ final class Retry {
   private static final int FAIL_OVER_PAUSE_MILLIS = 50;
   private static final int BUSY_PAUSE_MILLIS = 8;
 
+  private final Environment environment;
   private final InodeId inode;
   private final ClusterRegions hosts;
   private final Metadata metadata;
   private final boolean used;
-  private final long start = System.nanoTime();
+  private final long start;
   private int refusals;
   private boolean warned;
   private boolean sealed;
@@ -57,6 +75,8 @@ final class Retry {
    * @param used whether an operation on the file has succeeded before
    */
   Retry(InodeId inode, ClusterRegions hosts, boolean used) {
+    this.environment = hosts.environment();
+    this.start = environment.nanos();
     this.inode = inode;
     this.hosts = hosts;
     this.metadata = hosts.metadata();
@@ -72,7 +92,7 @@ final class Retry {
     FsException failure = failed.failure();
     if (failure.errno() == Errno.EAGAIN) {
       checkPatience(failure);
-      pause(ThreadLocalRandom.current().nextInt(1, BUSY_PAUSE_MILLIS), failure);
+      pause(environment.random().nextInt(1, BUSY_PAUSE_MILLIS), failure);
       return null;
     }
     if (failure.errno() != Errno.EIO) {
@@ -115,7 +135,7 @@ final class Retry {
    * wants to restore the file from its cached replica. The part's own host may come back, too.
    */
   private Layout awaitRestore(Layout known, FsException failure) {
-    boolean restoring = metadata.recentNodes().stream().anyMatch(this::restores);
+    boolean restoring = metadata.recentNodes().stream().anyMatch(this::askToRestore);
     Attributes file;
     try {
       file = metadata.attributes(inode); // afterwards: a host that is done says no
@@ -132,7 +152,7 @@ final class Retry {
     return file.layout();
   }
 
-  private boolean restores(ClusterNode node) {
+  private boolean askToRestore(ClusterNode node) {
     try {
       return node.isLender() && node.knowsLayouts() && hosts.askToRestore(inode, node.id());
     } catch (FsException e) {
@@ -160,14 +180,14 @@ final class Retry {
    * If the service lacks the version, a {@link FurtherPart} is being added, or its host has died.
    */
   private Layout awaitVersion(long version, FsException failure) {
-    long since = System.nanoTime();
+    long since = environment.nanos();
     try {
       Layout now = metadata.attributes(inode).layout();
       while (now.version() < version) {
         checkPatience(failure);
         pause(BUSY_PAUSE_MILLIS, failure);
         now =
-            System.nanoTime() - since > CHANGE_NANOS
+            environment.nanos() - since > CHANGE_NANOS
                 ? hosts.raiseVersion(inode, now)
                 : metadata.attributes(inode).layout();
       }
@@ -183,13 +203,13 @@ final class Retry {
 
   /** The layout now. If the primary has ended or lost the part, a backup takes over first. */
   private Layout locate(int part, NodeId former, FsException failure) {
-    long since = System.nanoTime();
+    long since = environment.nanos();
     try {
       Attributes file = metadata.attributes(inode);
       sealed = file.isSealed();
       Layout now = file.layout();
       while (isPrimary(now, part, former) && !metadata.node(former).alive()) {
-        if (now.part(part).inSync().isEmpty() || System.nanoTime() - since > FAIL_OVER_NANOS) {
+        if (now.part(part).inSync().isEmpty() || environment.nanos() - since > FAIL_OVER_NANOS) {
           throw failure;
         }
         pause(FAIL_OVER_PAUSE_MILLIS, failure);
@@ -233,12 +253,12 @@ final class Retry {
   }
 
   private boolean isLaterThan(long nanos) {
-    return System.nanoTime() - start > nanos;
+    return environment.nanos() - start > nanos;
   }
 
   private void pause(int millis, FsException why) {
     try {
-      Thread.sleep(millis);
+      environment.sleep(Duration.ofMillis(millis));
     } catch (InterruptedException e) {
       why.addSuppressed(e);
       throw new FsException(Errno.EINTR, "interrupted while file " + inode + " is awaited", why);

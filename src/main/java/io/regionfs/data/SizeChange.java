@@ -27,6 +27,18 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The holder renews its turn as long as it works. If it falls silent or fails, its operations
  * may still arrive, so the next holder fences them off first ({@link TurnFences}).
+ *
+ * <pre>
+ * WAITING -> HELD     the primary of the first part gives the turn
+ *         -> FENCING  it gives the turn, but an earlier one is broken
+ * FENCING -> ENDED    the layout has a new version, under which the change begins again
+ * HELD    -> HELD     the holder renews the turn before a step, once a second
+ *         -> ENDED    a commit; or the holder gives the turn back with all its steps answered
+ *         -> BROKEN   a step has failed for another reason than lack of memory; or the turn was not
+ *                     renewed: the holder stops after 4 s, and the primary passes it on after 5 s
+ * </pre>
+ *
+ * <p>The turn is the only lock, and it belongs to one file.
  */
 final class SizeChange {
   /** The size of a part from before the file shrinks until the part has been cut too. */
@@ -44,7 +56,7 @@ final class SizeChange {
   private final Parts parts;
   private final TurnFences fences;
   private final Turn turn;
-  private volatile long renewedAt = System.nanoTime();
+  private volatile long renewedAt;
 
   /** Whether no operation of this turn or an earlier one may be on its way. */
   private volatile boolean settled;
@@ -56,6 +68,7 @@ final class SizeChange {
     this.parts = parts;
     this.fences = fences;
     this.turn = turn;
+    this.renewedAt = parts.environment().nanos();
   }
 
   /**
@@ -109,7 +122,7 @@ final class SizeChange {
   private static final class TurnOver extends RuntimeException {}
 
   private void keepTurn() {
-    long now = System.nanoTime();
+    long now = parts.environment().nanos();
     if (now - renewedAt > RENEWAL_NANOS && turn.renew()) {
       renewedAt = now;
     } else if (now - renewedAt > TURN_NANOS) {

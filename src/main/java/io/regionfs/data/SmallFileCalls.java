@@ -12,6 +12,7 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.ReadFiles;
 import io.regionfs.proto.Staged;
 import io.regionfs.rpc.RpcException;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.TransferException;
@@ -51,7 +52,7 @@ final class SmallFileCalls implements AutoCloseable {
 
   /**
    * Homes that refused {@link ReadFiles}, probably because they are of an older version, and until
-   * when they are not asked again ({@link System#nanoTime}).
+   * when they are not asked again ({@link Environment#nanos}).
    */
   private final Map<NodeId, Long> refusing = new ConcurrentHashMap<>();
 
@@ -87,7 +88,7 @@ final class SmallFileCalls implements AutoCloseable {
             .build();
     Map<InodeId, byte[]> found = new HashMap<>();
     Long pause = refusing.get(home);
-    if (pause == null || System.nanoTime() - pause >= 0) {
+    if (pause == null || homes.environment().nanos() - pause >= 0) {
       homes.tryOnce(home, link -> read(link, home, files, found));
     }
     return found;
@@ -98,12 +99,12 @@ final class SmallFileCalls implements AutoCloseable {
       throws RpcException, TransferException, InterruptedException {
     MappedBuffer buffer = takeBuffer();
     try {
-      long asked = System.nanoTime();
+      long asked = homes.environment().nanos();
       FileBytesList reply = ask(link, home, files, buffer != null);
       if (buffer != null && reply.hasStaged()) {
         transfer(link, reply, buffer);
         done(home, reply.getStaged().getToken());
-        if (System.nanoTime() - asked < STAGED_NANOS) {
+        if (homes.environment().nanos() - asked < STAGED_NANOS) {
           unpack(reply, buffer, found);
         }
       } else {
@@ -129,7 +130,7 @@ final class SmallFileCalls implements AutoCloseable {
       return caller.once(link, call, homes.options().attemptFor(BUFFER_BYTES)).getFiles();
     } catch (FsException e) {
       if (e.errno() != Errno.EAGAIN) {
-        refusing.put(home, System.nanoTime() + REFUSAL_NANOS);
+        refusing.put(home, homes.environment().nanos() + REFUSAL_NANOS);
       }
       throw e;
     }

@@ -2,7 +2,6 @@ package io.regionfs.data;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.ExposureMap.Entry;
-import io.regionfs.data.Workspaces.Workspace;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -26,7 +25,7 @@ import io.regionfs.verbs.TransferException.Reason;
  */
 final class Transfer implements AutoCloseable {
   /**
-   * Registered memory of a transfer for what is not data:
+   * Positions in the {@link Workspace}:
    *
    * <pre>
    *   0  slot (64)        receives the region's slot
@@ -36,9 +35,8 @@ final class Transfer implements AutoCloseable {
    *  96  spare (32)
    * </pre>
    */
-  static final int SCRATCH_BYTES = 128;
-
   private static final int TIMES = Slot.BYTES;
+
   private static final int OLD_WORD = TIMES + 2 * Long.BYTES;
   private static final int RANGE = OLD_WORD + Long.BYTES;
 
@@ -50,7 +48,7 @@ final class Transfer implements AutoCloseable {
       CallTarget target,
       HomeClient caller,
       RemoteOptions options,
-      Workspaces workspaces,
+      ScratchPool<Workspace> workspaces,
       RemoteTraffic traffic,
       Pace pace) {
     /** The caller closes the transfer at the end of the attempt. */

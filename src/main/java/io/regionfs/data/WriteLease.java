@@ -5,11 +5,12 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CopyPlace;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,6 +23,18 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Under an <em>exclusive</em> lease, no other host reads the region either. Then a write goes to
  * the copies and to the home at the same time, and readers of this host wait for its end.
+ *
+ * <pre>
+ * ASKED   -> HELD     the home grants the lease
+ *         -> ENDED    it grants none, or its recall overtakes its answer
+ * HELD    -> WRITING  a thread has the lease's lock, and all replicas have memory for its write
+ *         -> ENDED    the home recalls the lease; this host returns it; a replica has no memory
+ * WRITING -> HELD     all replicas have the bytes; a recall waits for this, a second at a time
+ *         -> TORN     a replica has failed, or the thread is interrupted
+ * </pre>
+ *
+ * <p>The home learns whether the lease is ENDED or TORN, and makes the copies equal after a torn
+ * one.
  */
 final class WriteLease {
   private static final Logger LOG = LoggerFactory.getLogger(WriteLease.class);
@@ -31,25 +44,30 @@ final class WriteLease {
 
   private static final long END_PATIENCE_MILLIS = 1000;
 
+  private final Environment environment;
   private final long number;
-  private final RemoteRegion home;
-  private final ReentrantLock turn = new ReentrantLock();
+  private final RemoteRegion region;
 
-  @GuardedBy("turn")
+  /** The same region, reached under this lease. */
+  private final RemoteRegion home;
+
+  private final Lock writing;
+
+  @GuardedBy("writing")
   private final List<RemoteRegion> copies = new ArrayList<>();
 
   /** No write begins any more. */
   private volatile boolean ended;
 
   /** Whether each write has reached all copies and the home. */
-  @GuardedBy("turn")
+  @GuardedBy("writing")
   private boolean complete = true;
 
   private volatile boolean exclusive;
 
   /**
    * The range of which the home may have bytes that a copy does not have: these are gone if the
-   * home ends now. Empty if {@link #aheadTo} is 0. Changes while the turn is held.
+   * home ends now. Empty if {@link #aheadTo} is 0. Changes while {@link #writing} is held.
    */
   private volatile long aheadFrom;
 
@@ -57,7 +75,10 @@ final class WriteLease {
 
   @SuppressWarnings("MustBeClosedChecker") // closed by close()
   WriteLease(long number, RemoteRegion region, RemoteAccess way) {
+    this.environment = way.homes().environment();
+    this.writing = environment.newLock();
     this.number = number;
+    this.region = region;
     this.home = region.underLease(number, way);
   }
 
@@ -68,7 +89,7 @@ final class WriteLease {
   /** Returns false if the home has granted nothing, or recalled the lease already. */
   @SuppressWarnings("MustBeClosedChecker") // closed by close()
   boolean begin(io.regionfs.proto.WriteLease granted) {
-    turn.lock();
+    writing.lock();
     try {
       exclusive = granted.getExclusive();
       for (CopyPlace place : granted.getCopiesList()) {
@@ -76,7 +97,7 @@ final class WriteLease {
       }
       return !ended && !copies.isEmpty();
     } finally {
-      turn.unlock();
+      writing.unlock();
     }
   }
 
@@ -87,19 +108,20 @@ final class WriteLease {
    * @throws FsException EINTR
    */
   boolean write(long offset, int length, LeasedWrite change) {
-    lockTurn();
+    lockWriting();
     try {
-      return !ended && isReady(offset, length) && writeAll(offset, length, change);
+      return !ended && prepare(offset, length) && writeAll(offset, length, change);
     } finally {
-      turn.unlock();
+      writing.unlock();
     }
   }
 
   /**
-   * Whether all replicas have memory for the range. After a refusal nothing has changed anywhere.
+   * Has all replicas get memory for the range. Returns false if the home has to write. After a
+   * refusal nothing has changed anywhere.
    */
-  @GuardedBy("turn")
-  private boolean isReady(long offset, int length) {
+  @GuardedBy("writing")
+  private boolean prepare(long offset, int length) {
     try {
       boolean ready = home.prepareWrite(offset, length);
       for (int i = 0; ready && i < copies.size(); i++) {
@@ -111,20 +133,22 @@ final class WriteLease {
     }
   }
 
-  @GuardedBy("turn")
+  @GuardedBy("writing")
   private boolean writeAll(long offset, int length, LeasedWrite change) {
     complete = false;
     try {
       boolean large = length >= FanOut.LEAST_BYTES;
       if (large || !exclusive || !writeTogether(offset, length, change)) {
         if (large && copies.size() > 1) {
-          FanOut.run(copies.stream().map(copy -> (Runnable) () -> change.at(copy)).toList());
+          FanOut.run(
+              environment, copies.stream().map(copy -> (Runnable) () -> change.at(copy)).toList());
         } else {
           copies.forEach(change::at);
         }
         change.at(home);
       }
       complete = true;
+      region.noteSizeWord(home.sizeWordSeen());
       return true;
     } catch (FsException e) {
       return refused(e);
@@ -137,7 +161,7 @@ final class WriteLease {
    *
    * @return false if nothing was sent, because this is not possible with this write
    */
-  @GuardedBy("turn")
+  @GuardedBy("writing")
   private boolean writeTogether(long offset, int length, LeasedWrite change) {
     aheadFrom = offset;
     aheadTo = offset + length;
@@ -163,7 +187,7 @@ final class WriteLease {
     return true;
   }
 
-  @GuardedBy("turn")
+  @GuardedBy("writing")
   private boolean refused(FsException why) {
     ended = true;
     if (why.errno() == Errno.EINTR) {
@@ -180,9 +204,9 @@ final class WriteLease {
    * @throws FsException EAGAIN if the write takes long
    */
   boolean end() {
-    ended = true; // many threads may be waiting for their turn
+    ended = true; // many threads may be waiting to write
     try {
-      if (!turn.tryLock(END_PATIENCE_MILLIS, TimeUnit.MILLISECONDS)) {
+      if (!writing.tryLock(END_PATIENCE_MILLIS, TimeUnit.MILLISECONDS)) {
         throw busy();
       }
     } catch (InterruptedException e) {
@@ -192,7 +216,7 @@ final class WriteLease {
     try {
       return complete;
     } finally {
-      turn.unlock();
+      writing.unlock();
     }
   }
 
@@ -218,11 +242,11 @@ final class WriteLease {
     if (!isHomeAhead(from, to)) {
       return false;
     }
-    lockTurn();
+    lockWriting();
     try {
       return isHomeAhead(from, to);
     } finally {
-      turn.unlock();
+      writing.unlock();
     }
   }
 
@@ -230,9 +254,9 @@ final class WriteLease {
     return from < aheadTo && to > aheadFrom;
   }
 
-  private void lockTurn() {
+  private void lockWriting() {
     try {
-      turn.lockInterruptibly();
+      writing.lockInterruptibly();
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "interrupted while another write is in progress", e);
     }
@@ -240,13 +264,13 @@ final class WriteLease {
 
   /** Frees what this host holds for the copies. To be called after {@link #end}. */
   void close() {
-    turn.lock();
+    writing.lock();
     try {
       copies.forEach(RemoteRegion::close);
       copies.clear();
       home.close();
     } finally {
-      turn.unlock();
+      writing.unlock();
     }
   }
 }

@@ -9,7 +9,6 @@ import io.regionfs.proto.WriteLeaseEnd;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /** The write leases that this host has. Homes recall them by their numbers. */
@@ -44,8 +43,9 @@ public final class WriteLeases {
    * @param owner if the lease is exclusive, to be forgotten at its end
    */
   @Nullable WriteLease take(RemoteRegion region, LeasedWrites owner) {
-    long number = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
-    WriteLease lease = new WriteLease(number, region, Objects.requireNonNull(way));
+    RemoteAccess connections = Objects.requireNonNull(way);
+    long number = connections.homes().environment().random().nextLong(1, Long.MAX_VALUE);
+    WriteLease lease = new WriteLease(number, region, connections);
     leases.put(number, lease); // the home may recall it before its answer is here
     boolean granted = false;
     try {

@@ -4,11 +4,13 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.threads.Environment;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -23,15 +25,16 @@ final class CallDeduplicator {
   /** Of one caller. Only an older release, which acknowledges calls in order, gets that far. */
   private static final int MOST_ANSWERS = 8192;
 
+  private final Environment environment;
   private final int mostCallers;
 
   /** By their ids, the one that was heard least recently first. */
   @GuardedBy("this")
   private final Map<Long, Caller> callers = new LinkedHashMap<>(16, 0.75f, true);
 
-  /** No answer is missing to a call that was sent after this {@link System#nanoTime}. */
+  /** No answer is missing to a call that was sent after this {@link Environment#nanos}. */
   @GuardedBy("this")
-  private long completeSince = System.nanoTime();
+  private long completeSince;
 
   private static final class Caller {
     /** By their sequences. */
@@ -51,16 +54,18 @@ final class CallDeduplicator {
     }
   }
 
-  CallDeduplicator(int mostCallers) {
+  CallDeduplicator(Environment environment, int mostCallers) {
+    this.environment = environment;
+    this.completeSince = environment.nanos();
     this.mostCallers = mostCallers;
   }
 
   /**
-   * Returns the answer to a call. If the call was carried out before, or another thread is carrying
-   * it out, this is the answer of that first time. Otherwise, {@code work} runs in this thread. It
-   * must not throw, and must not wait for another call of this object.
+   * Passes on the answer to a call. If the call was carried out before, or another thread is
+   * carrying it out, this is the answer of that first time. Otherwise, {@code work} runs in this
+   * thread. It must not throw.
    */
-  Reply once(Request request, Supplier<Reply> work) {
+  void once(Request request, Supplier<Reply> work, Consumer<Reply> answer) {
     CompletableFuture<Reply> mine = new CompletableFuture<>();
     Caller caller;
     CompletableFuture<Reply> earlier;
@@ -70,7 +75,8 @@ final class CallDeduplicator {
       earlier = caller.answers.putIfAbsent(request.getSequence(), mine);
     }
     if (earlier != null) {
-      return earlier.join();
+      var unused = earlier.thenAccept(answer);
+      return;
     }
     Reply reply = work.get();
     if (reply.getErrno() != 0) {
@@ -79,13 +85,13 @@ final class CallDeduplicator {
       }
     }
     mine.complete(reply);
-    return reply;
+    answer.accept(reply);
   }
 
   @GuardedBy("this")
   private Caller heard(long id) {
     Caller caller = callers.computeIfAbsent(id, unused -> new Caller());
-    caller.heardAt = System.nanoTime();
+    caller.heardAt = environment.nanos();
     if (callers.size() > mostCallers) {
       Map.Entry<Long, Caller> silent = callers.entrySet().iterator().next();
       completeSince = silent.getValue().heardAt;
@@ -96,6 +102,6 @@ final class CallDeduplicator {
 
   /** Whether a call without a known answer may have been carried out all the same. */
   synchronized boolean mayHaveMissed(HomeCall call) {
-    return call.getUnansweredNanos() > System.nanoTime() - completeSince;
+    return call.getUnansweredNanos() > environment.nanos() - completeSince;
   }
 }

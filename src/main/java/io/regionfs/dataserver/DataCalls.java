@@ -31,6 +31,7 @@ import io.regionfs.replication.PrimaryReplica;
 import io.regionfs.replication.WriteLeaseHolder;
 import io.regionfs.store.AppendLock;
 import io.regionfs.store.AppendLog;
+import io.regionfs.store.BackupReplicas;
 import io.regionfs.store.LayoutFence;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
@@ -82,6 +83,23 @@ final class DataCalls {
       case GROW -> call.getWriteLease() == 0 && !memory.sharesSizesByDevice();
       default -> false;
     };
+  }
+
+  /** Whether a {@linkplain #isQuick quick} call would wait for its region now. */
+  boolean isRegionBusy(HomeCall call) {
+    if (call.hasRenewTurn()) {
+      return false;
+    }
+    InodeId inode = new InodeId(call.getInode());
+    LentRegion region =
+        call.getCopy() == 0 ? memory.findOrNull(inode) : findCopyOrNull(inode, call.getCopy());
+    return region != null && region.isBusy();
+  }
+
+  private @Nullable LentRegion findCopyOrNull(InodeId inode, long number) {
+    LentRegion cached = memory.cached().region(inode, number);
+    BackupReplicas.Held held = memory.heldCopies().all().get(inode);
+    return cached != null || held == null ? cached : held.region();
   }
 
   /** Whether other hosts have copies of the region, so that a change of it waits for them. */

@@ -17,17 +17,14 @@ import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.store.LentMemory;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
+import java.time.Duration;
 import java.util.EnumMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * Answers the {@link HomeCall}s of other hosts:
  *
  * <ul>
- *   <li>Quick calls are answered in the transport's thread.
+ *   <li>Quick calls are answered in the transport's thread, unless they would wait.
  *   <li>Copies from other homes have threads of their own, because they wait for these homes, which
  *       may be waiting for this one in the same way.
  *   <li>Recalls of write leases too, because they wait for a write of this host.
@@ -50,24 +47,24 @@ import org.slf4j.LoggerFactory;
  */
 public final class HomeHandler implements RpcHandler, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(HomeHandler.class);
-  private static final int THREADS = 4;
-  private static final int MOST_WAITING = 4096;
+  private static final Duration LAST_ANSWERS = Duration.ofSeconds(30);
   private static final int MOST_CALLERS = 16_384;
 
+  private final Environment environment;
   private final DataCalls calls;
   private final ReplicationCalls replicationCalls;
   private final AdminCalls adminCalls;
   private final @Nullable Replicator replicator;
-  private final CallDeduplicator answered = new CallDeduplicator(MOST_CALLERS);
+  private final CallDeduplicator answered;
   private final Map<HomeCall.CallCase, LongAdder> counts = new EnumMap<>(HomeCall.CallCase.class);
 
   /** Null: this host keeps no cached replicas. */
   private volatile @Nullable CacheCalls cache;
 
-  private final ThreadPoolExecutor executor = threads("home-call");
-  private final ThreadPoolExecutor copier = threads("home-copy");
-  private final ThreadPoolExecutor recalls = threads("lease-recall");
-  private final ThreadPoolExecutor moves = threads("hand-over");
+  private final CallQueue ordinary;
+  private final CallQueue copier;
+  private final CallQueue recalls;
+  private final CallQueue moves;
 
   /**
    * The caller closes {@code memory} and {@code others}.
@@ -96,6 +93,13 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           return replicator;
         };
     this.replicator = replicator;
+    environment = memory.environment();
+    answered = new CallDeduplicator(environment, MOST_CALLERS);
+    ordinary = new CallQueue(environment, "home-call");
+    copier = new CallQueue(environment, "home-copy");
+    recalls = new CallQueue(environment, "lease-recall");
+    moves = new CallQueue(environment, "hand-over");
+
     calls = new DataCalls(memory, others, leases);
     replicationCalls = new ReplicationCalls(memory, replication);
     adminCalls = new AdminCalls(memory, replication);
@@ -107,19 +111,6 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   /** To be called before the first call arrives. */
   public void answerCacheBy(CacheCalls now) {
     cache = now;
-  }
-
-  private static ThreadPoolExecutor threads(String name) {
-    ThreadPoolExecutor threads =
-        new ThreadPoolExecutor(
-            THREADS,
-            THREADS,
-            10,
-            TimeUnit.SECONDS,
-            new ArrayBlockingQueue<>(MOST_WAITING),
-            DaemonThreads.numbered(name));
-    threads.allowCoreThreadTimeOut(true);
-    return threads;
   }
 
   /**
@@ -148,25 +139,27 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       answerCache(request, responder);
       return;
     }
-    if (calls.isQuick(call)) {
+    boolean quick = calls.isQuick(call);
+    if (quick && !wouldWait(call)) {
       responder.reply(answer(request, responder));
-      return;
-    }
-    try {
-      threadsFor(call).execute(() -> answerSlowly(request, responder));
-    } catch (RejectedExecutionException e) {
-      responder.reply(
-          HomeReplies.failure(new FsException(Errno.EAGAIN, "the home is overloaded", e)));
+    } else if (!(quick ? ordinary : queueFor(call)).offer(() -> answerSlowly(request, responder))) {
+      responder.reply(HomeReplies.failure(new FsException(Errno.EAGAIN, "the home is overloaded")));
     }
   }
 
-  private ThreadPoolExecutor threadsFor(HomeCall call) {
+  /** If another thread locks the region just after this check, a quick call waits for that one. */
+  private boolean wouldWait(HomeCall call) {
+    return calls.isRegionBusy(call)
+        || (call.getCopy() != 0 && replicator != null && replicator.incoming().holdsJournals());
+  }
+
+  private CallQueue queueFor(HomeCall call) {
     return switch (call.getCallCase()) {
       case RECALL_WRITE_LEASE -> recalls;
       case COPY_FROM_HOME, KEEP_COPIES, CHECK_COPIES, REPLACE_LOST -> copier;
       case HAND_OVER -> moves;
-      case JOURNAL -> call.getJournal().hasSendAll() ? copier : executor;
-      default -> mayWaitForCopies(call) ? copier : executor;
+      case JOURNAL -> call.getJournal().hasSendAll() ? copier : ordinary;
+      default -> mayWaitForCopies(call) ? copier : ordinary;
     };
   }
 
@@ -193,7 +186,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           FENCE,
           CHANGE_WORD,
           RECALL_WRITE_LEASE ->
-          responder.reply(answered.once(request, () -> answer(request, responder)));
+          answered.once(request, () -> answer(request, responder), responder::reply);
       case CACHE -> answerCache(request, responder);
       default -> responder.reply(answer(request, responder));
     }
@@ -282,25 +275,16 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     };
   }
 
-  /** Answers the calls that have been accepted, then ends the threads. */
+  /** Answers the calls that have been accepted. */
   @Override
   public void close() {
-    executor.shutdown();
-    copier.shutdown();
-    recalls.shutdown();
-    moves.shutdown();
-    boolean interrupted = false;
+    CompletableFuture<Void> drained =
+        CompletableFuture.allOf(ordinary.close(), copier.close(), recalls.close(), moves.close());
     try {
-      if (!executor.awaitTermination(30, TimeUnit.SECONDS)
-          || !copier.awaitTermination(10, TimeUnit.SECONDS)
-          || !moves.awaitTermination(10, TimeUnit.SECONDS)
-          || !recalls.awaitTermination(10, TimeUnit.SECONDS)) {
+      if (!environment.await(drained, LAST_ANSWERS)) {
         LOG.warn("calls are still being answered");
       }
     } catch (InterruptedException e) {
-      interrupted = true;
-    }
-    if (interrupted) {
       Thread.currentThread().interrupt();
     }
   }

@@ -218,7 +218,7 @@ final class HomeReplies {
             .addCopiesBuilder()
             .setNode(copy.host().value())
             .setComplete(copy.isFilled())
-            .setCopied(copy.synced());
+            .setCopied(copy.copiedBytes());
       }
     }
     return reply(HomeReply.newBuilder().setReport(report));

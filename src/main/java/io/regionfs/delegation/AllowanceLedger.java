@@ -102,11 +102,6 @@ final class AllowanceLedger {
       return available.covers(amount);
     }
 
-    /** Whether the service had too little room for the last request. */
-    boolean isRefused() {
-      return refused;
-    }
-
     boolean limitsBytes() {
       return limitsBytes;
     }
@@ -115,16 +110,18 @@ final class AllowanceLedger {
       return version;
     }
 
-    /** A thread waits for so much, until it calls {@link #stopWaiting}. */
-    void startWaiting(Amount amount) {
+    /** A thread waits for so much, until it calls {@link #onWaitEnded}. */
+    void onWait(Amount amount) {
       needed = needed.plus(amount);
       waiting++;
     }
 
-    void stopWaiting(Amount amount) {
+    /** Returns false if the service had too little room for the last request. */
+    boolean onWaitEnded(Amount amount) {
       needed = needed.minus(amount);
       waiting--;
       used = environment.nanos();
+      return !refused;
     }
 
     private boolean isEmpty() {
@@ -199,6 +196,11 @@ final class AllowanceLedger {
   long demand() {
     demanded = begun + 1;
     return demanded;
+  }
+
+  /** As {@link #demand}; if nothing is reserved, a batch that is answered already. */
+  long demandIfReserved() {
+    return reserved ? demand() : answered;
   }
 
   boolean isAnswered(long batch) {

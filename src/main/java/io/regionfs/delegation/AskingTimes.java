@@ -60,7 +60,7 @@ final class AskingTimes {
   }
 
   /** This node is about to change a directory that it has not for itself. Whether to ask for it. */
-  boolean isDue(long inode, long now) {
+  boolean onChange(long inode, long now) {
     Directory directory = directory(inode, now);
     boolean again = directory.changed && now - directory.lastChange < TOGETHER;
     directory.changed = true;

@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * <p>Two files take turns: one gets the new commands, until the service has committed all those of
  * the other.
  */
-final class CommandJournal implements Closeable {
+class CommandJournal implements Closeable {
   private static final Logger LOG = LoggerFactory.getLogger(CommandJournal.class);
   private static final long TURN_BYTES = 1 << 20;
   private static final int MOST_WAITING_BYTES = 4096;

@@ -2,7 +2,6 @@ package io.regionfs.delegation;
 
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
-import io.regionfs.threads.Environment;
 import java.util.ArrayDeque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +16,6 @@ final class CommandQueue {
 
   private static final int BYTES_PER_DIRECTORY = 10;
 
-  private final Environment environment;
   private final ArrayDeque<Entry> entries = new ArrayDeque<>();
   private int bytes;
   private int commands;
@@ -30,7 +28,7 @@ final class CommandQueue {
 
   /**
    * @param command null: the entry returns a directory
-   * @param since when it was added, by {@link Environment#nanos}
+   * @param since when it was added, by the monotonic clock
    */
   private record Entry(@Nullable Command command, long directory, long since) {
     int bytes() {
@@ -38,24 +36,20 @@ final class CommandQueue {
     }
   }
 
-  CommandQueue(Environment environment) {
-    this.environment = environment;
-  }
-
   /** The number that the next command gets. */
   long next() {
     return last + 1;
   }
 
-  void add(Command command) {
+  void add(Command command, long now) {
     last++;
     commands++;
-    add(new Entry(command, 0, environment.nanos()));
+    add(new Entry(command, 0, now));
   }
 
-  void addReturned(List<Long> directories) {
+  void addReturned(List<Long> directories, long now) {
     returns += directories.size();
-    directories.forEach(directory -> add(new Entry(null, directory, environment.nanos())));
+    directories.forEach(directory -> add(new Entry(null, directory, now)));
   }
 
   private void add(Entry entry) {
@@ -77,9 +71,9 @@ final class CommandQueue {
   }
 
   /** How long the first entry has waited. */
-  long waitedNanos() {
+  long waitedNanos(long now) {
     Entry first = entries.peek();
-    return first == null ? 0 : environment.nanos() - first.since;
+    return first == null ? 0 : now - first.since;
   }
 
   boolean fillsBatch() {

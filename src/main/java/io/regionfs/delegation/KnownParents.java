@@ -1,5 +1,9 @@
 package io.regionfs.delegation;
 
+import io.regionfs.metaserver.state.DelegatedNamespace;
+import io.regionfs.proto.Operation;
+import java.util.List;
+
 /**
  * In which directories inodes were found last: a command that changes a file does not name its
  * directory. Safe for use by many threads without a lock. If two of them write the same place at
@@ -24,9 +28,17 @@ final class KnownParents {
     }
   }
 
-  /** 0: not known. */
-  long parentOf(long inode) {
-    int place = place(inode);
-    return inodes[place] == inode ? parents[place] : 0;
+  /** The directories in which an operation changes something, as far as they are known. */
+  List<Long> changedBy(Operation operation) {
+    long inode =
+        switch (operation.getOperationCase()) {
+          case SET_ATTRIBUTES -> operation.getSetAttributes().getInode();
+          case SET_XATTR -> operation.getSetXattr().getInode();
+          case REMOVE_XATTR -> operation.getRemoveXattr().getInode();
+          case OPEN -> operation.getOpen().getWrite() ? operation.getOpen().getInode() : 0;
+          default -> 0;
+        };
+    long parent = inode != 0 && inodes[place(inode)] == inode ? parents[place(inode)] : 0;
+    return parent == 0 ? DelegatedNamespace.directoriesIn(operation) : List.of(parent);
   }
 }

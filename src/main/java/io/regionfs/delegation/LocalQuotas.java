@@ -3,21 +3,14 @@ package io.regionfs.delegation;
 import io.regionfs.delegation.AllowanceLedger.Account;
 import io.regionfs.delegation.AllowanceLedger.Amount;
 import io.regionfs.meta.AllowanceService.Allowance;
-import io.regionfs.meta.DelegatedQuotas;
 import io.regionfs.metaserver.state.DelegatedNamespace;
 import io.regionfs.metaserver.state.QuotaScope;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SetAttributes;
-import io.regionfs.threads.Environment;
-import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,53 +18,27 @@ import org.jspecify.annotations.Nullable;
  * file, are taken from an allowance of this node ({@link AllowanceLedger}). If the node cannot get
  * one, the service decides, so only the service ever answers EDQUOT.
  *
- * <p>The public methods take the lock of the {@link CommandSender}; callers of the others hold it.
- * Methods that wait release it.
+ * <p>A part of the {@link DelegationState}.
  */
-@SuppressWarnings("GuardedBy") // see above
-final class LocalQuotas implements DelegatedQuotas {
+final class LocalQuotas {
   /** For a larger file the service gives memory ahead, which needs fewer commands. */
   private static final long SMALL_FILE_BYTES = 1 << 20;
 
-  /** The threads of a home must not wait long for the service. They try again. */
-  private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
-
   private static final Amount ONE_INODE = new Amount(1, 0);
 
-  private final Environment environment;
-  private final CommandSender sender;
+  private final JournalState journal;
   private final AllowanceLedger ledger;
-  private final Host host;
   private Set<Integer> limitedUsers = Set.of();
   private long version;
 
-  /** The delegated directories. */
-  interface Host {
-    DelegatedNamespace names();
-
-    /** Whether the service has not committed the return of this inode yet. */
-    boolean isReturning(long inode);
-
-    /** Carries out a command. */
-    void run(Operation operation, long start);
+  LocalQuotas(JournalState journal) {
+    this.journal = journal;
+    this.ledger = journal.ledger;
   }
 
-  LocalQuotas(Environment environment, CommandSender sender, Host host) {
-    this.environment = environment;
-    this.sender = sender;
-    this.ledger = sender.ledger();
-    this.host = host;
-  }
-
-  @Override
-  public void changed(long newVersion, Set<Integer> users) {
-    sender.lock.lock();
-    try {
-      version = newVersion;
-      limitedUsers = users;
-    } finally {
-      sender.lock.unlock();
-    }
+  void onChanged(long newVersion, Set<Integer> users) {
+    version = newVersion;
+    limitedUsers = users;
   }
 
   /** Null if no quota applies. */
@@ -85,73 +52,54 @@ final class LocalQuotas implements DelegatedQuotas {
   // ---- inodes
 
   /** Whether an inode goes to a user with a quota. Only the service knows what counts for it. */
-  boolean needsService(Operation operation) {
+  boolean needsService(DelegatedNamespace names, Operation operation) {
     SetAttributes change = operation.getSetAttributes();
     if (!change.hasUid() || !limitedUsers.contains(change.getUid())) {
       return false;
     }
-    QuotaScope now = host.names().scopeOf(change.getInode());
+    QuotaScope now = names.scopeOf(change.getInode());
     return now == null || now.user() != change.getUid();
   }
 
-  private @Nullable QuotaScope scopeOfNew(Operation operation) {
-    return operation.hasCreate() ? limiting(host.names().scopeOf(operation.getCreate())) : null;
+  private @Nullable QuotaScope scopeOfNew(DelegatedNamespace names, Operation operation) {
+    return operation.hasCreate() ? limiting(names.scopeOf(operation.getCreate())) : null;
   }
 
   /** Whether the operation makes no inode under a quota, or this node has an allowance for it. */
-  boolean hasRoomFor(Operation operation) {
-    QuotaScope scope = scopeOfNew(operation);
+  boolean hasRoomFor(DelegatedNamespace names, Operation operation) {
+    QuotaScope scope = scopeOfNew(names, operation);
     Account account = scope == null ? null : ledger.find(scope);
     return scope == null || (account != null && account.has(ONE_INODE));
   }
 
-  /** Waits for an allowance. Returns false if the service has none. */
-  boolean askRoomFor(Operation operation, long start) {
-    QuotaScope scope = scopeOfNew(operation);
-    return scope == null || ask(scope, ONE_INODE, () -> sender.await(start));
+  /** For a command without room. Null if no allowance can be asked for. */
+  @Nullable Step askRoomFor(DelegatedNamespace names, Operation operation) {
+    return ask(Objects.requireNonNull(scopeOfNew(names, operation)), ONE_INODE);
   }
 
   /** To be called for a command that {@link #hasRoomFor}, before it is added to the queue. */
-  void charge(Operation operation) {
-    QuotaScope scope = scopeOfNew(operation);
+  void charge(DelegatedNamespace names, Operation operation) {
+    QuotaScope scope = scopeOfNew(names, operation);
     if (scope != null) {
-      ledger.take(Objects.requireNonNull(ledger.find(scope)), ONE_INODE, sender.nextCommand());
+      ledger.take(Objects.requireNonNull(ledger.find(scope)), ONE_INODE, journal.nextCommand());
     }
   }
 
-  private boolean ask(QuotaScope scope, Amount amount, Runnable await) {
+  private @Nullable Step ask(QuotaScope scope, Amount amount) {
     Account account = ledger.open(scope);
     if (account == null) {
-      return false;
+      return null;
     }
-    account.startWaiting(amount);
-    try {
-      awaitBatch(await);
-    } finally {
-      account.stopWaiting(amount);
-    }
-    return !account.isRefused();
-  }
-
-  private void awaitBatch(Runnable await) {
-    long batch = ledger.demand();
-    while (!ledger.isAnswered(batch)) {
-      await.run();
-    }
+    account.onWait(amount);
+    return new Step.AwaitRoom(account, amount, ledger.demand());
   }
 
   // ---- memory
 
-  @Override
-  public boolean isLimited(InodeId file) {
-    sender.lock.lock();
-    try {
-      QuotaScope scope = limiting(host.names().scopeOf(file.value()));
-      Account account = scope == null ? null : current(scope);
-      return account != null && account.limitsBytes();
-    } finally {
-      sender.lock.unlock();
-    }
+  boolean isLimited(DelegatedNamespace names, long file) {
+    QuotaScope scope = limiting(names.scopeOf(file));
+    Account account = scope == null ? null : current(scope);
+    return account != null && account.limitsBytes();
   }
 
   /** Null if the service has said nothing of this scope since the quotas changed. */
@@ -160,74 +108,35 @@ final class LocalQuotas implements DelegatedQuotas {
     return account != null && account.version() >= version ? account : null;
   }
 
-  @Override
-  public @Nullable Allowance allow(RequestAllowance request) {
-    sender.lock();
-    try {
-      return decide(request);
-    } finally {
-      sender.lock.unlock();
+  /**
+   * The home of a file here asks for memory.
+   *
+   * @param charge applies the request as a command
+   */
+  Step onRequest(
+      DelegatedNamespace names,
+      RequestAllowance request,
+      Caller caller,
+      Supplier<Step.Applied> charge) {
+    if (caller.refusedRoom) {
+      return new Step.BehindJournal(journal.position());
     }
-  }
-
-  private @Nullable Allowance decide(RequestAllowance request) {
-    long start = environment.nanos();
-    Runnable await = () -> awaitBriefly(start);
+    QuotaScope scope = limiting(names.scopeOf(request.getInode()));
+    Account account = scope == null ? null : current(scope);
+    if (scope == null || (account != null && !account.limitsBytes())) {
+      return new Step.Allowed(new Allowance(0, true, version, false), null);
+    }
+    if (journal.isSuspended() || journal.isFull(false)) {
+      return Step.WAIT;
+    }
     Amount more = new Amount(0, request.getLeast() - request.getHeld());
     boolean small = more.bytes() == 0 || request.getLeast() <= SMALL_FILE_BYTES;
-    while (host.names().knows(request.getInode())) {
-      QuotaScope scope = limiting(host.names().scopeOf(request.getInode()));
-      Account account = scope == null ? null : current(scope);
-      if (scope == null || (account != null && !account.limitsBytes())) {
-        return new Allowance(0, true, version, false);
-      }
-      if (sender.isSuspended() || sender.isFull(false)) {
-        await.run();
-      } else if (small && account != null && account.has(more) && sender.isActive()) {
-        ledger.take(account, more, sender.nextCommand());
-        host.run(Operation.newBuilder().setRequestAllowance(request).build(), start);
-        return new Allowance(request.getLeast(), false, account.version(), false);
-      } else if (!small || !ask(scope, more, await)) {
-        awaitCommands(await);
-        return null;
-      }
+    if (small && account != null && account.has(more) && journal.isActive()) {
+      ledger.take(account, more, journal.nextCommand());
+      Allowance granted = new Allowance(request.getLeast(), false, account.version(), false);
+      return new Step.Allowed(granted, charge.get());
     }
-    if (host.isReturning(request.getInode())) {
-      awaitCommands(await);
-    }
-    return null;
-  }
-
-  private void awaitCommands(Runnable await) {
-    long last = sender.nextCommand() - 1;
-    long journal = sender.journalId();
-    while (journal == sender.journalId() && !sender.isCommitted(last)) {
-      await.run();
-    }
-  }
-
-  private void awaitBriefly(long start) {
-    long left = TIMEOUT_NANOS - (environment.nanos() - start);
-    if (left <= 0) {
-      throw new FsException(
-          Errno.ETIMEDOUT, "the metadata service has not committed this node's commands");
-    }
-    sender.await(start, left);
-  }
-
-  @Override
-  public void returnAllowances(List<HostAllowance> allowances) {
-    long start = environment.nanos();
-    Runnable await = () -> awaitBriefly(start);
-    sender.lock();
-    try {
-      allowances.forEach(allowance -> ledger.recalled(QuotaScope.of(allowance)));
-      awaitCommands(await);
-      if (!allowances.isEmpty() && ledger.isReserved()) {
-        awaitBatch(await);
-      }
-    } finally {
-      sender.lock.unlock();
-    }
+    Step ask = small ? ask(scope, more) : null;
+    return ask != null ? ask : new Step.BehindJournal(journal.position());
   }
 }

@@ -1,6 +1,5 @@
 package io.regionfs.delegation;
 
-import io.regionfs.meta.JournalBackups;
 import io.regionfs.meta.JournalBackups.Session;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Attributes;
@@ -17,8 +16,6 @@ import io.regionfs.proto.Reply;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.locks.Lock;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,17 +27,22 @@ import org.jspecify.annotations.Nullable;
  * or when it is committed.</em>
  *
  * <pre>
- * no session --open--&gt; opened --the service confirms it--&gt; confirmed
- *      ^-- the node is idle, a backup fails, the service refuses, the journal is closed --'
+ * none      → opening    a command needs more backups than the journal has
+ * opening   → opened     the hosts have prepared memory
+ * opened    → confirmed  the service has committed a batch that names them
+ * opening   → paused     no host takes the journal
+ * opened    → paused     the service or a node is too old
+ * paused    → none       after 5 s
+ * confirmed → none       the node is idle, a backup fails, or the journal ends
  * </pre>
  *
- * <p>All methods need the lock of the {@link CommandSender}.
+ * <p>A part of the {@link JournalState}.
  */
 final class ReplicatedJournal {
+  private static final long PAUSE_NANOS = Duration.ofSeconds(5).toNanos();
+
   private final Environment environment;
-  private final JournalBackups backups;
-  private final Lock lock;
-  private final long pauseNanos;
+  private final boolean possible;
 
   private @Nullable Session session;
 
@@ -61,29 +63,22 @@ final class ReplicatedJournal {
   private long pausedUntil;
 
   /**
-   * @param pause how long the node does without backups when it has got none
+   * @param possible whether this node can have backups at all
    */
-  ReplicatedJournal(Environment environment, JournalBackups backups, Lock lock, Duration pause) {
+  ReplicatedJournal(Environment environment, boolean possible) {
     this.environment = environment;
     this.pausedUntil = environment.nanos();
-    this.backups = backups;
-    this.lock = lock;
-    this.pauseNanos = pause.toNanos();
+    this.possible = possible;
   }
 
   /** Whether it is worth a try to get backups. */
   boolean isAvailable() {
-    return !backups.equals(JournalBackups.NONE) && environment.nanos() - pausedUntil >= 0;
+    return possible && environment.nanos() - pausedUntil >= 0;
   }
 
   /** Whether commands that need so many backups can be applied now. */
   boolean suffices(int needed) {
     return needed == 0 || (confirmed && asked >= needed && session != null && !session.isBroken());
-  }
-
-  /** Whether a session is on its way. The sender signals when that has changed. */
-  boolean isPending() {
-    return opening || awaitsBatch();
   }
 
   /** Whether the service has to be told of a session. */
@@ -96,29 +91,37 @@ final class ReplicatedJournal {
     return countedOn;
   }
 
-  /** Begins another session, or a pause. Releases the lock during the calls. */
-  void open(int needed, LongSupplier nextCommand) {
-    Session opened;
-    opening = true;
-    lock.unlock();
-    try {
-      opened = backups.open(needed);
-    } finally {
-      lock.lock();
-      opening = false;
+  /** Whether a command may return without its commit, once the session has transferred it. */
+  boolean protectsCommands() {
+    return session == null ? !countedOn : confirmed;
+  }
+
+  /** The next step towards a session with so many hosts; null if there can be none now. */
+  @Nullable Step stepToOpen(int hosts) {
+    if (opening || awaitsBatch()) {
+      return Step.WAIT;
     }
+    opening = isAvailable();
+    return opening ? new Step.OpenBackups(hosts) : null;
+  }
+
+  /**
+   * @param opened null: no host takes the journal
+   */
+  void onOpened(@Nullable Session opened, int needed, long nextCommand) {
+    opening = false;
     end(false);
     if (opened == null) {
       pause();
     } else {
       session = opened;
       asked = needed;
-      first = nextCommand.getAsLong();
+      first = nextCommand;
     }
   }
 
   private void pause() {
-    pausedUntil = environment.nanos() + pauseNanos;
+    pausedUntil = environment.nanos() + PAUSE_NANOS;
   }
 
   private void end(boolean needless) {
@@ -152,7 +155,7 @@ final class ReplicatedJournal {
   }
 
   /** The service has committed a batch. */
-  void committed(Delegated.Builder batch, Reply reply) {
+  void committed(Delegated batch, Reply reply) {
     countedOn = reply.hasJournalBackups();
     Session now = session;
     if (now == null) {
@@ -196,40 +199,26 @@ final class ReplicatedJournal {
   }
 
   /**
-   * Gives a command to the backups. Releases the lock while it waits for them.
+   * Adds a command to the session, if there is one.
    *
    * @param number of the command in the node's journal
    * @param made the file that was passed to {@link #makeRegion}, if any
-   * @param later whether the command may be lost with this host
-   * @return false if the command must be committed before it returns
+   * @param optional whether the command may be lost with this host
+   * @return null if nothing has to be transferred now
    */
-  boolean keep(
+  Step.@Nullable Transfer add(
       int node,
       long journal,
       long number,
       Command command,
       @Nullable Attributes made,
-      boolean later) {
-    Session now = session;
-    if (now == null) {
-      return later || !countedOn;
+      boolean optional) {
+    if (session == null) {
+      return null;
     }
     Delegated.Builder one =
         Delegated.newBuilder().setNode(node).setJournal(journal).setFirst(number);
-    boolean due = now.add(one.addCommands(command).build(), made);
-    if (later && !due) {
-      return true;
-    }
-    boolean counts = confirmed;
-    lock.unlock();
-    try {
-      boolean flushed = now.flush();
-      if (!flushed && made != null) {
-        now.doubt(made.inode());
-      }
-      return later || (flushed && counts);
-    } finally {
-      lock.lock();
-    }
+    boolean due = session.add(one.addCommands(command).build(), made);
+    return optional && !due ? null : new Step.Transfer(session, made, optional);
   }
 }

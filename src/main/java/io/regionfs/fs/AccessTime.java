@@ -2,6 +2,7 @@ package io.regionfs.fs;
 
 import io.regionfs.meta.Relatime;
 import io.regionfs.model.Attributes;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.function.BiConsumer;
@@ -18,6 +19,7 @@ final class AccessTime {
   /** The kernel's clock for file times is late by up to one tick: 1/HZ, and HZ is at least 100. */
   private static final Duration TICK = Duration.ofMillis(10);
 
+  private final Environment environment;
   private final boolean kept;
   private final BiConsumer<Instant, @Nullable Instant> unreported;
 
@@ -40,7 +42,9 @@ final class AccessTime {
    * @param unreported takes the time of the read at the last close, and the committed access time
    *     before the read if that is known
    */
-  AccessTime(boolean kept, BiConsumer<Instant, @Nullable Instant> unreported) {
+  AccessTime(
+      Environment environment, boolean kept, BiConsumer<Instant, @Nullable Instant> unreported) {
+    this.environment = environment;
     this.unreported = unreported;
     this.kept = kept;
   }
@@ -60,7 +64,7 @@ final class AccessTime {
       served = true;
     }
     if (!noted) {
-      readAt = Instant.now();
+      readAt = environment.timeOfDay();
       noted = true;
     }
   }
@@ -72,7 +76,7 @@ final class AccessTime {
    */
   void readByKernel(@Nullable Instant time) {
     if (kept && !noted && time != null && time.isAfter(set)) {
-      Instant now = Instant.now();
+      Instant now = environment.timeOfDay();
       Instant latest = time.plus(TICK);
       readAt = latest.isBefore(now) ? latest : now;
       noted = true;
@@ -86,7 +90,7 @@ final class AccessTime {
 
   /** A program has set the access time. */
   void set() {
-    set = Instant.now();
+    set = environment.timeOfDay();
     committedBefore = null;
     served = false;
     noted = false;
@@ -98,7 +102,7 @@ final class AccessTime {
    * first after their write. Then the time of the close becomes the access time.
    */
   void closed(boolean written) {
-    Instant read = written && served ? Instant.now() : readAt;
+    Instant read = written && served ? environment.timeOfDay() : readAt;
     if (read != null) {
       unreported.accept(read, committedBefore);
     }

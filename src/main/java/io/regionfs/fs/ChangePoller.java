@@ -7,13 +7,11 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,10 +42,10 @@ final class ChangePoller implements AutoCloseable {
   private static final int THREADS = 4;
 
   private final OpenInodes inodes;
-  private final TwinEvictor keeper;
+  private final TwinEvictor evictor;
   private final Predicate<InodeId> needsRefresh;
   private final Map<InodeId, Watched> watched = new ConcurrentHashMap<>();
-  private final ScheduledThreadPoolExecutor executor;
+  private final Workers workers;
 
   /** Used by one task at a time. */
   private static final class Watched {
@@ -68,16 +66,19 @@ final class ChangePoller implements AutoCloseable {
   }
 
   /**
-   * The caller closes the first two arguments.
+   * The caller closes the inodes and the evictor.
    *
    * @param needsRefresh see {@link FileSystem.ForgetListener#needsRefresh}
    */
-  ChangePoller(OpenInodes inodes, TwinEvictor keeper, Predicate<InodeId> needsRefresh) {
+  ChangePoller(
+      Environment environment,
+      OpenInodes inodes,
+      TwinEvictor evictor,
+      Predicate<InodeId> needsRefresh) {
     this.needsRefresh = needsRefresh;
     this.inodes = inodes;
-    this.keeper = keeper;
-    executor = new ScheduledThreadPoolExecutor(THREADS, DaemonThreads.named("page-watch"));
-    executor.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
+    this.evictor = evictor;
+    this.workers = new Workers(environment, "page-watch", THREADS);
   }
 
   /** The kernel is about to get pages of this file: polls the file from now on. */
@@ -86,15 +87,7 @@ final class ChangePoller implements AutoCloseable {
     if (known == null || known.pages != pages) {
       Watched made = new Watched(pages);
       watched.put(pages.inode(), made);
-      after(TICK, made);
-    }
-  }
-
-  private void after(Duration time, Watched one) {
-    try {
-      var unused = executor.schedule(() -> look(one), time.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (RejectedExecutionException e) {
-      LOG.debug("the mount ends", e);
+      workers.schedule(TICK, () -> look(made));
     }
   }
 
@@ -129,7 +122,7 @@ final class ChangePoller implements AutoCloseable {
       LOG.error("pages of inode {} are not kept up to date", inode, e);
       pause = PAUSE;
     }
-    after(pause, one);
+    workers.schedule(pause, () -> look(one));
   }
 
   private void compare(Watched one) {
@@ -137,7 +130,7 @@ final class ChangePoller implements AutoCloseable {
       if (hold == null) {
         // The pages came without the region, as those of a small file do. The next read attaches
         // it.
-        keeper.drop(one.pages);
+        evictor.drop(one.pages);
         return;
       }
       Region region = hold.inode().region();
@@ -145,22 +138,14 @@ final class ChangePoller implements AutoCloseable {
       boolean changed = region.isPassedThroughAtHome() || !now.equals(one.seen);
       one.seen = now;
       if (changed || one.changed) {
-        keeper.drop(one.pages);
+        evictor.drop(one.pages);
       }
       one.changed = changed;
     }
   }
 
-  /** Waits up to 10 s for the threads. */
   @Override
   public void close() {
-    executor.shutdownNow();
-    try {
-      if (!executor.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("a thread that watches pages still waits for a home");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    workers.closeAndAwait(Duration.ofSeconds(10));
   }
 }

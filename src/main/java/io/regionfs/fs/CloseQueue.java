@@ -6,13 +6,11 @@ import io.regionfs.meta.Metadata.Closing;
 import io.regionfs.meta.Metadata.Removal;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,18 +37,17 @@ final class CloseQueue implements AutoCloseable {
   private final Metadata metadata;
   private final Regions regions;
   private final Consumer<OpenInode> settled;
-  private final ScheduledThreadPoolExecutor retries;
+  private final Workers workers;
 
   /**
    * @param settled called with each inode after the service has been told of its close
    */
-  CloseQueue(Metadata metadata, Regions regions, Consumer<OpenInode> settled) {
+  CloseQueue(
+      Environment environment, Metadata metadata, Regions regions, Consumer<OpenInode> settled) {
     this.metadata = metadata;
     this.regions = regions;
     this.settled = settled;
-    retries = new ScheduledThreadPoolExecutor(2, DaemonThreads.named("regionfs-closing"));
-    retries.setKeepAliveTime(10, TimeUnit.SECONDS);
-    retries.allowCoreThreadTimeOut(true);
+    this.workers = new Workers(environment, "regionfs-closing", 2);
   }
 
   /** Tells the home that an inode has no names and no opens left. */
@@ -125,45 +122,26 @@ final class CloseQueue implements AutoCloseable {
 
   /** Runs the task in another thread, unless {@link #stop} is called before. */
   void soon(Runnable task) {
-    after(0, task);
+    workers.executeUnlessClosed(task);
   }
 
   /** Runs the task in a second, unless {@link #stop} is called before. */
   void later(Runnable task) {
-    after(RETRY.toNanos(), task);
+    after(RETRY, task);
   }
 
   /** Runs the task after this time, unless {@link #stop} is called before. */
-  void after(long nanos, Runnable task) {
-    try {
-      var unused = retries.schedule(() -> logged(task), nanos, TimeUnit.NANOSECONDS);
-    } catch (RejectedExecutionException e) {
-      LOG.debug("closing: the lease will end what is not settled", e);
-    }
-  }
-
-  private static void logged(Runnable task) {
-    try {
-      task.run();
-    } catch (RuntimeException e) {
-      LOG.error("an open stays unsettled until the lease ends", e);
-    }
+  void after(Duration delay, Runnable task) {
+    workers.schedule(delay, task);
   }
 
   /** From now on, nothing is scheduled any more. */
   void stop() {
-    retries.shutdownNow();
+    workers.close();
   }
 
-  /** Waits up to 10 s for the threads. {@link #stop} has to be called before. */
   @Override
   public void close() {
-    try {
-      if (!retries.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("a thread that closes inodes still waits for an answer");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    workers.closeAndAwait(Duration.ofSeconds(10));
   }
 }

@@ -9,14 +9,14 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.ProcessWatch;
 import io.regionfs.posix.Processes;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 final class ExportedFiles implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ExportedFiles.class);
   private static final Duration BYTES_STAY = Duration.ofSeconds(2);
-  private static final long RETRY_MILLIS = 1000;
+  private static final Duration RETRY = Duration.ofSeconds(1);
   private static final int THREADS = 2;
 
   private final Metadata metadata;
@@ -42,8 +42,7 @@ final class ExportedFiles implements AutoCloseable {
   /** For each file, the opens for writing that have not been closed. */
   private final Map<InodeId, Set<Writer>> writers = new ConcurrentHashMap<>();
 
-  private final ScheduledThreadPoolExecutor executor =
-      new ScheduledThreadPoolExecutor(THREADS, DaemonThreads.named("exporters"));
+  private final Workers workers;
 
   /**
    * One open of a file for writing. Instances are compared by identity, because a thread may open
@@ -58,11 +57,11 @@ final class ExportedFiles implements AutoCloseable {
   }
 
   /** The caller closes all arguments. */
-  ExportedFiles(Metadata metadata, Regions regions, OpenInodes inodes) {
+  ExportedFiles(Environment environment, Metadata metadata, Regions regions, OpenInodes inodes) {
     this.metadata = metadata;
     this.regions = regions;
     this.inodes = inodes;
-    executor.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
+    this.workers = new Workers(environment, "exporters", THREADS);
   }
 
   /**
@@ -141,16 +140,8 @@ final class ExportedFiles implements AutoCloseable {
   private void gone(InodeId inode, Exporter exporter) {
     if (exporter.equals(watched.get(inode))) {
       LOG.debug("process {} has ended, and inode {} with it", exporter.pid(), inode);
-      after(0, () -> end(inode, exporter));
-      after(BYTES_STAY.toMillis(), () -> endBytes(inode, exporter));
-    }
-  }
-
-  private void after(long millis, Runnable task) {
-    try {
-      var unused = executor.schedule(task, millis, TimeUnit.MILLISECONDS);
-    } catch (RejectedExecutionException e) {
-      LOG.debug("the node ends, and what it exports with it", e);
+      workers.executeUnlessClosed(() -> end(inode, exporter));
+      workers.schedule(BYTES_STAY, () -> endBytes(inode, exporter));
     }
   }
 
@@ -165,7 +156,7 @@ final class ExportedFiles implements AutoCloseable {
       watched.remove(inode, exporter);
     } catch (FsException e) {
       LOG.warn("inode {} whose exporter has ended still has a name: {}", inode, e.getMessage());
-      after(RETRY_MILLIS, () -> end(inode, exporter));
+      workers.schedule(RETRY, () -> end(inode, exporter));
     }
   }
 
@@ -181,17 +172,17 @@ final class ExportedFiles implements AutoCloseable {
    * service has ended meanwhile. Does not wait.
    */
   void resume() {
-    after(0, this::resumeNow);
+    workers.executeUnlessClosed(this::resumeNow);
   }
 
   private void resumeNow() {
     try {
-      Set<InodeId> known = ConcurrentHashMap.newKeySet();
+      Set<InodeId> known = new HashSet<>();
       for (Export export : metadata.exports()) {
         known.add(export.inode());
         watch(export.inode(), export.exporter());
       }
-      for (InodeId inode : Set.copyOf(watched.keySet())) {
+      for (InodeId inode : List.copyOf(watched.keySet())) {
         if (!known.contains(inode) && isEnded(inode)) {
           watched.remove(inode);
           inodes.ended(inode);
@@ -200,7 +191,7 @@ final class ExportedFiles implements AutoCloseable {
       }
     } catch (FsException e) {
       LOG.warn("what is exported from here is not known yet: {}", e.getMessage());
-      after(RETRY_MILLIS, this::resumeNow);
+      workers.schedule(RETRY, this::resumeNow);
     }
   }
 
@@ -210,7 +201,7 @@ final class ExportedFiles implements AutoCloseable {
    */
   void recalled(InodeId inode) {
     if (inodes.pages(inode) != null) {
-      after(0, () -> look(inode));
+      workers.executeUnlessClosed(() -> look(inode));
     }
   }
 
@@ -244,13 +235,6 @@ final class ExportedFiles implements AutoCloseable {
   @Override
   public void close() {
     watch.close();
-    executor.shutdownNow();
-    try {
-      if (!executor.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("a thread still waits for the metadata service");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    workers.closeAndAwait(Duration.ofSeconds(10));
   }
 }

@@ -61,12 +61,14 @@ final class ExtendedAttributes {
       FsOptions options,
       ExportAttributes exports,
       SealAttribute seals,
+      HomeAttribute homes,
       Regions regions,
+      EmptyFiles emptyFiles,
       Consumer<InodeId> refresh) {
     this.exports = exports;
     this.seals = seals;
-    this.homes = new HomeAttribute(metadata, regions, self);
-    this.replicas = new ReplicasAttribute(metadata, regions);
+    this.homes = homes;
+    this.replicas = new ReplicasAttribute(metadata, regions, emptyFiles);
     this.stripes = new StripeAttribute(metadata);
     this.eviction = new EvictionAttributes(metadata);
     this.refresh = refresh;

@@ -15,6 +15,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.threads.Environment;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,11 +35,13 @@ final class FileAttributes {
 
   private static final AttributeChange NOTHING = AttributeChange.of(Kill.NOTHING);
 
+  private final Environment environment;
   private final Metadata metadata;
   private final Regions regions;
   private final OpenInodes inodes;
 
-  FileAttributes(Metadata metadata, Regions regions, OpenInodes inodes) {
+  FileAttributes(Environment environment, Metadata metadata, Regions regions, OpenInodes inodes) {
+    this.environment = environment;
     this.metadata = metadata;
     this.regions = regions;
     this.inodes = inodes;
@@ -141,7 +144,7 @@ final class FileAttributes {
   private AttributeChange withoutSize(AttributeChange change, @Nullable Attributes now) {
     TimeChange mtime = change.mtime();
     if (mtime != null && now != null && now.type() == FileType.FILE && !now.hasOrigin()) {
-      Instant time = mtime.time() != null ? mtime.time() : Instant.now();
+      Instant time = mtime.time() != null ? mtime.time() : environment.timeOfDay();
       setModifiedAtHome(now, time);
       mtime = new TimeChange(time, mtime.isNow());
     }

@@ -9,6 +9,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.LockRanges;
 import io.regionfs.restart.LockRecords;
+import io.regionfs.threads.Environment;
 import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * for use by many threads. During a call, this class holds no lock of its own.
  */
 final class FileLocks {
+  private final Environment environment;
+  private final OpenInode open;
   private final InodeId inode;
   private final Metadata metadata;
   private final HeldLocks table;
@@ -45,9 +48,16 @@ final class FileLocks {
   }
 
   FileLocks(
-      InodeId inode, Metadata metadata, HeldLocks table, PageRefresh pages, NodeLease nodeLease) {
+      Environment environment,
+      OpenInode open,
+      Metadata metadata,
+      HeldLocks table,
+      PageRefresh pages,
+      NodeLease nodeLease) {
     this.nodeLease = nodeLease;
-    this.inode = inode;
+    this.environment = environment;
+    this.open = open;
+    this.inode = open.id();
     this.metadata = metadata;
     this.table = table;
     this.pages = pages;
@@ -61,7 +71,7 @@ final class FileLocks {
   /** See {@link OpenFile#resumeLock}. */
   void resume(LockRequest lock, boolean lost) {
     Holder holder = new Holder(inode, lock.owner(), lock.flock());
-    if (!table.taken(holder, lock, this, table.lease(), nodeLease.lost().getAsLong()) || lost) {
+    if (!table.taken(holder, lock, this, nodeLease.lost().getAsLong()) || lost) {
       table.lost(holder);
     }
     recordTaken(lock);
@@ -129,7 +139,7 @@ final class FileLocks {
     HeldLocks.State all = table.of(inode);
     try {
       requireKept(all);
-      if (all.lostLeases() >= 0 && all.lostLeases() != nodeLease.lost().getAsLong()) {
+      if (all.lostLeases() >= 0 && !isKept(all.lostLeases())) {
         throw lost();
       }
       write(all, write);
@@ -151,7 +161,7 @@ final class FileLocks {
     } catch (FsException e) {
       throw e.errno() == Errno.ENOLCK ? lost() : e;
     }
-    if (nodeLease.lost().getAsLong() != lease) {
+    if (!isKept(lease)) {
       throw lost(); // the write may have waited for a long time
     }
   }
@@ -160,7 +170,7 @@ final class FileLocks {
     if (!nodeLease.held().getAsBoolean()) {
       throw new FsException(Errno.EAGAIN, "others may have got this node's locks");
     }
-    if (nodeLease.lost().getAsLong() != lease) {
+    if (!isKept(lease)) {
       throw new FsException(Errno.ENOLCK, "others have got this node's locks");
     }
   }
@@ -181,6 +191,7 @@ final class FileLocks {
       unlock(holder, request, mapped);
       return;
     }
+    open.register();
     if (state.lost() || table.isLost(holder)) {
       throw lost();
     }
@@ -191,20 +202,45 @@ final class FileLocks {
       // flock(2) gives up the old lock before it asks for the other kind.
       unlock(holder, request, mapped);
     }
-    long lostLeases;
-    long lease;
-    do {
-      lostLeases = nodeLease.lostBeforeJoin().getAsLong();
-      lease = table.lease();
-      boolean held = table.meets(holder, request.first(), request.last());
-      metadata.lock(inode, message(request), wait, held);
-      // A join ends the locks that were granted before it.
-    } while (nodeLease.lost().getAsLong() != lostLeases
-        || !table.taken(holder, request, this, lease, lostLeases));
+    take(holder, request, wait);
     if (mapped) {
       refreshTaken();
     }
     recordTaken(request); // only now, because the next process would not refresh the pages for it
+  }
+
+  /**
+   * Has the service grant a lock. The loss of the node's lease ends its opens and locks there. So a
+   * request that meets such a loss is held until the node has joined again and the file is open
+   * again, and is then repeated.
+   */
+  private void take(Holder holder, LockRequest request, boolean wait) {
+    boolean closedAtService = false;
+    while (true) {
+      long lostLeases = nodeLease.awaitJoin(environment);
+      if (closedAtService) {
+        open.reopen();
+        open.requireUsable();
+      }
+      try {
+        boolean held = table.meets(holder, request.first(), request.last());
+        metadata.lock(inode, message(request), wait, held);
+        if (isKept(lostLeases) && table.taken(holder, request, this, lostLeases)) {
+          return;
+        }
+        closedAtService = false;
+      } catch (FsException e) {
+        if (e.errno() != Errno.ESTALE || (closedAtService && isKept(lostLeases))) {
+          throw e;
+        }
+        closedAtService = true;
+      }
+    }
+  }
+
+  /** Whether the node has lost no further lease after so many. */
+  private boolean isKept(long lostLeases) {
+    return nodeLease.lost().getAsLong() == lostLeases;
   }
 
   /** A signal for the wait comes too late now: EINTR would hide that the lock is held. */
@@ -230,7 +266,7 @@ final class FileLocks {
     if (!table.isLost(holder)) {
       metadata.unlock(inode, message(request));
     }
-    table.given(holder, request.first(), request.last());
+    table.released(holder, request.first(), request.last());
   }
 
   /**
@@ -268,7 +304,7 @@ final class FileLocks {
   }
 
   /** close(2): all POSIX locks of the owner end, also those taken through other open files. */
-  void flush(long owner) {
+  void endPosixLocks(long owner) {
     end(new Holder(inode, owner, false));
   }
 
@@ -290,7 +326,7 @@ final class FileLocks {
       if (!table.isLost(holder)) {
         metadata.endLocks(inode, holder.owner(), holder.flock());
       }
-      table.given(holder, 0, Long.MAX_VALUE);
+      table.released(holder, 0, Long.MAX_VALUE);
     }
   }
 }

@@ -24,9 +24,9 @@ final class HeldLocks {
   @GuardedBy("this")
   private final Map<InodeId, Map<Holder, Held>> held = new HashMap<>();
 
-  /** The number of leases that this node has lost. */
+  /** Of the last call of {@link #lost(long)}. */
   @GuardedBy("this")
-  private long lease;
+  private long knownLostLeases;
 
   /** An owner of locks in one inode. */
   record Holder(InodeId inode, long owner, boolean flock) {}
@@ -59,21 +59,14 @@ final class HeldLocks {
     }
   }
 
-  /** Read this before asking the service for a lock, and pass it to {@link #taken}. */
-  synchronized long lease() {
-    return lease;
-  }
-
   /**
    * Records a lock that the service has granted.
    *
-   * @param askedUnder the value of {@link #lease} from before the request
-   * @param lostLeases of {@link NodeLease}, also from before the request
+   * @param lostLeases of {@link NodeLease}, from before the request
    * @return false if the lease was lost meanwhile: the caller has to ask for the lock again
    */
-  synchronized boolean taken(
-      Holder holder, LockRequest lock, FileLocks file, long askedUnder, long lostLeases) {
-    if (askedUnder != lease) {
+  synchronized boolean taken(Holder holder, LockRequest lock, FileLocks file, long lostLeases) {
+    if (lostLeases < knownLostLeases) {
       return false;
     }
     Held own =
@@ -120,7 +113,7 @@ final class HeldLocks {
   }
 
   /** Records that the holder has released these bytes. */
-  synchronized void given(Holder holder, long first, long last) {
+  synchronized void released(Holder holder, long first, long last) {
     Held own = find(holder);
     if (own == null) {
       return;
@@ -151,7 +144,7 @@ final class HeldLocks {
    * @param lostLeases of {@link NodeLease}, with this loss
    */
   synchronized void lost(long lostLeases) {
-    lease++;
+    knownLostLeases = lostLeases;
     for (Map<Holder, Held> inode : held.values()) {
       for (Held own : inode.values()) {
         own.lost |= own.lostLeases != lostLeases;

@@ -25,8 +25,10 @@ final class HomeAttribute {
   private final Metadata metadata;
   private final Regions regions;
   private final NodeId self;
+  private final HomeChoice choice;
 
-  HomeAttribute(Metadata metadata, Regions regions, NodeId self) {
+  HomeAttribute(Metadata metadata, Regions regions, NodeId self, HomeChoice choice) {
+    this.choice = choice;
     this.regions = regions;
     this.self = self;
     this.metadata = metadata;
@@ -72,7 +74,7 @@ final class HomeAttribute {
 
   private NodeId hostFor(String wish) {
     if (wish.equals(HomeChoice.EMPTIEST)) {
-      return new HomeChoice(metadata, regions, self).choose(wish);
+      return choice.choose(wish);
     }
     return metadata.nodes().stream()
         .filter(

@@ -7,6 +7,8 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.placement.Placer;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -26,13 +28,15 @@ final class HomeChoice {
   /** After a change of its leader, the service does not know how much memory the nodes lend. */
   private static final long UNKNOWN_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  private static final long RETRY_MILLIS = 100;
+  private static final Duration RETRY = Duration.ofMillis(100);
 
+  private final Environment environment;
   private final Metadata metadata;
   private final Regions regions;
   private final NodeId self;
 
-  HomeChoice(Metadata metadata, Regions regions, NodeId self) {
+  HomeChoice(Environment environment, Metadata metadata, Regions regions, NodeId self) {
+    this.environment = environment;
     this.metadata = metadata;
     this.regions = regions;
     this.self = self;
@@ -62,13 +66,13 @@ final class HomeChoice {
 
   /** The named host if it has room. Otherwise, a file is made as if the directory did not ask. */
   private NodeId named(String name) {
-    for (long start = System.nanoTime(); true; pause()) {
+    for (long start = environment.nanos(); true; pause()) {
       ClusterNode node =
           metadata.recentNodes().stream()
               .filter(one -> one.name().equals(name) && !one.readOnly())
               .findFirst()
               .orElse(null);
-      if (node == null || node.id().equals(self) || System.nanoTime() - start > UNKNOWN_NANOS) {
+      if (node == null || node.id().equals(self) || environment.nanos() - start > UNKNOWN_NANOS) {
         return here();
       }
       if (!isUnknown(node)) { // otherwise it may be drained
@@ -88,16 +92,16 @@ final class HomeChoice {
   }
 
   private NodeId emptiest() {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     while (true) {
       List<ClusterNode> nodes =
           metadata.recentNodes().stream().filter(node -> !node.readOnly()).toList();
-      Optional<NodeId> chosen = Placer.among(nodes).forNewFile();
+      Optional<NodeId> chosen = Placer.among(nodes).forNewFile(environment.random());
       if (chosen.isPresent()) {
         return chosen.get();
       }
       if (nodes.stream().noneMatch(HomeChoice::isUnknown)
-          || System.nanoTime() - start > UNKNOWN_NANOS) {
+          || environment.nanos() - start > UNKNOWN_NANOS) {
         throw new FsException(
             Errno.ENOSPC,
             nodes.stream().anyMatch(ClusterNode::drained)
@@ -108,9 +112,9 @@ final class HomeChoice {
     }
   }
 
-  private static void pause() {
+  private void pause() {
     try {
-      Thread.sleep(RETRY_MILLIS);
+      environment.sleep(RETRY);
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "interrupted while it looked for a home", e);
     }

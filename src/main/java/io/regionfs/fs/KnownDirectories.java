@@ -7,6 +7,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.threads.Environment;
 import java.time.Instant;
 import java.util.Iterator;
 import java.util.concurrent.ConcurrentHashMap;
@@ -24,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 final class KnownDirectories {
   private static final int MOST = 50_000;
 
+  private final Environment environment;
   private final int most;
   private final ConcurrentHashMap<InodeId, Known> directories = new ConcurrentHashMap<>();
 
@@ -34,14 +36,15 @@ final class KnownDirectories {
    */
   private record Known(Attributes last, long lookups) {}
 
-  KnownDirectories() {
-    this(MOST);
+  KnownDirectories(Environment environment) {
+    this(environment, MOST);
   }
 
   /**
    * @param most how many directories are kept; beyond that, arbitrary ones are dropped
    */
-  KnownDirectories(int most) {
+  KnownDirectories(Environment environment, int most) {
+    this.environment = environment;
     this.most = most;
   }
 
@@ -152,8 +155,8 @@ final class KnownDirectories {
         false);
   }
 
-  private static Attributes changed(Attributes last, AttributeChange change) {
-    Instant now = Instant.now();
+  private Attributes changed(Attributes last, AttributeChange change) {
+    Instant now = environment.timeOfDay();
     return new Attributes(
         last.inode(),
         last.type(),

@@ -13,8 +13,9 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.threads.Environment;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -33,7 +34,7 @@ final class OpenInode {
 
   private final InodeId id;
   private final Metadata metadata;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Lock lock;
 
   /** Guarded by the lock, too. */
   private final ServiceOpenState atService;
@@ -63,24 +64,26 @@ final class OpenInode {
 
   /**
    * @param policy says whether the file may be passed through to the kernel
-   * @param keeper keeps the twins of mapped pages within their memory
+   * @param evictor keeps the twins of mapped pages within their memory
    * @param accessTime of the file
    * @param ending called with the inode before each call that ends an open or a write session
    */
   OpenInode(
+      Environment environment,
       InodeId id,
       Metadata metadata,
       Regions regions,
       PassthroughPolicy policy,
-      TwinEvictor keeper,
+      TwinEvictor evictor,
       AccessTime accessTime,
       Consumer<InodeId> ending) {
     this.id = id;
+    this.lock = environment.newLock();
     this.accessTime = accessTime;
-    this.pages = new InodePages(id, keeper);
+    this.pages = new InodePages(id, evictor);
     this.metadata = metadata;
     this.privileges = new PrivilegeRemoval(id, metadata);
-    this.region = new OpenRegion(id, metadata, regions, policy, lock.newCondition());
+    this.region = new OpenRegion(environment, id, metadata, regions, policy, lock.newCondition());
     this.atService = new ServiceOpenState(id, metadata, region, privileges, ending);
   }
 
@@ -526,7 +529,7 @@ final class OpenInode {
   }
 
   private @Nullable Region attach() {
-    long deadline = OpenRegion.attachDeadline();
+    long deadline = region.attachDeadline();
     lockInterruptibly();
     try {
       return region.attach(deadline);

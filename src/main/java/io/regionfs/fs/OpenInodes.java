@@ -11,6 +11,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.threads.Environment;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -27,6 +28,7 @@ import org.slf4j.LoggerFactory;
 final class OpenInodes implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(OpenInodes.class);
 
+  private final Environment environment;
   private final Metadata metadata;
   private final Regions regions;
   private final ConcurrentHashMap<InodeId, OpenInode> table = new ConcurrentHashMap<>();
@@ -36,7 +38,7 @@ final class OpenInodes implements AutoCloseable {
   private final Set<InodeId> doubtful = ConcurrentHashMap.newKeySet();
 
   private final PassthroughPolicy policy;
-  private final TwinEvictor keeper;
+  private final TwinEvictor evictor;
   private final CloseQueue closeQueue;
   private final WrittenCloses writtenCloses;
   private final SurvivingOpens survivors;
@@ -48,20 +50,22 @@ final class OpenInodes implements AutoCloseable {
    * @param accessTimes whether reading moves a file's access time
    */
   OpenInodes(
+      Environment environment,
       Metadata metadata,
       Regions regions,
       PassthroughPolicy policy,
-      TwinEvictor keeper,
+      TwinEvictor evictor,
       boolean accessTimes) {
+    this.environment = environment;
     this.accessTimes = accessTimes;
     this.policy = policy;
-    this.keeper = keeper;
+    this.evictor = evictor;
     this.metadata = metadata;
     this.regions = regions;
-    this.survivors = new SurvivingOpens(regions, inode -> release(inode, true));
-    this.closeQueue = new CloseQueue(metadata, regions, this::removeIfUnused);
-    this.writtenCloses = new WrittenCloses(metadata, closeQueue);
-    this.reads = new UnreportedReads(metadata, closeQueue::later);
+    this.survivors = new SurvivingOpens(environment, regions, inode -> release(inode, true));
+    this.closeQueue = new CloseQueue(environment, metadata, regions, this::removeIfUnused);
+    this.writtenCloses = new WrittenCloses(environment, metadata, closeQueue);
+    this.reads = new UnreportedReads(environment, metadata, closeQueue::later);
   }
 
   /** Opens a file. EISDIR or ELOOP if the inode is not a file. */
@@ -108,7 +112,7 @@ final class OpenInodes implements AutoCloseable {
       survivors.keep(open(id, true).inode());
     } catch (FsException e) {
       if (e.isOutcomeUnknown()) {
-        later(() -> resume(id));
+        closeQueue.later(() -> resume(id));
       } else {
         LOG.debug("inode {} was removed while programs used it: {}", id, e.getMessage());
       }
@@ -184,7 +188,7 @@ final class OpenInodes implements AutoCloseable {
     OpenInode inode = table.get(id);
     if (inode != null) {
       inode.end();
-      keeper.drop(inode.pages());
+      evictor.drop(inode.pages());
     }
   }
 
@@ -202,6 +206,7 @@ final class OpenInodes implements AutoCloseable {
    * OpenInode#reopen}.
    */
   void reopenAll() {
+    creations.forEach(Creation::allClosed); // first: they may not be in the table yet
     for (OpenInode inode : List.copyOf(table.values())) {
       reopen(inode);
     }
@@ -310,11 +315,6 @@ final class OpenInodes implements AutoCloseable {
     }
   }
 
-  /** Runs the task in a second, unless this object is closed before. */
-  void later(Runnable task) {
-    closeQueue.later(task);
-  }
-
   /** Tells the home that an inode has no names and no opens left. */
   void drop(Removal removal) {
     closeQueue.drop(removal);
@@ -351,12 +351,13 @@ final class OpenInodes implements AutoCloseable {
 
   private OpenInode entry(InodeId id) {
     return new OpenInode(
+        environment,
         id,
         metadata,
         regions,
         policy,
-        keeper,
-        new AccessTime(accessTimes, (time, before) -> reads.add(id, time, before)),
+        evictor,
+        new AccessTime(environment, accessTimes, (time, before) -> reads.add(id, time, before)),
         this::noteClosing);
   }
 
@@ -427,7 +428,7 @@ final class OpenInodes implements AutoCloseable {
     private final OpenInode inode;
     private final boolean write;
     private final AtomicBoolean released = new AtomicBoolean();
-    private final AtomicBoolean flushed = new AtomicBoolean();
+    private final AtomicBoolean descriptorClosed = new AtomicBoolean();
     private volatile boolean mappable;
 
     private Hold(OpenInode inode, boolean write) {
@@ -439,8 +440,8 @@ final class OpenInodes implements AutoCloseable {
     }
 
     /** A program has closed a descriptor of this open, so {@link #close} probably follows. */
-    void flushed() {
-      if (write && flushed.compareAndSet(false, true)) {
+    void onDescriptorClosed() {
+      if (write && descriptorClosed.compareAndSet(false, true)) {
         inode.activeWriters().decrementAndGet();
       }
     }
@@ -468,7 +469,7 @@ final class OpenInodes implements AutoCloseable {
       if (!released.compareAndSet(false, true)) {
         return;
       }
-      flushed();
+      onDescriptorClosed();
       if (maySurvive()) {
         survivors.keep(inode);
       } else {
@@ -481,20 +482,26 @@ final class OpenInodes implements AutoCloseable {
   /**
    * A creation in progress. The service counts an inode as open by this node before the table has
    * an entry for it. Meanwhile, another thread may look the inode up, open it and close it. That
-   * close ends the node's open at the service, so the file has to be opened again.
+   * close ends the node's open at the service, as the loss of its lease does. So the file has to be
+   * opened again.
    */
   private static final class Creation {
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final Set<InodeId> closing = ConcurrentHashMap.newKeySet();
     private final Set<InodeId> recalled = ConcurrentHashMap.newKeySet();
+    private volatile boolean allClosed;
     private volatile boolean allRecalled;
 
     void closing(InodeId id) {
       closing.add(id);
     }
 
+    void allClosed() {
+      allClosed = true;
+    }
+
     boolean closedMeanwhile(InodeId id) {
-      return closing.contains(id);
+      return allClosed || closing.contains(id);
     }
 
     void recalled(InodeId id) {

@@ -11,6 +11,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.Seal;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.TimeUnit;
@@ -44,6 +45,7 @@ final class OpenRegion {
 
   private static final long ATTACH_RETRY_MILLIS = 10;
 
+  private final Environment environment;
   private final InodeId id;
   private final Metadata metadata;
   private final Regions regions;
@@ -98,11 +100,13 @@ final class OpenRegion {
    * @param attached a condition of the lock that guards this object
    */
   OpenRegion(
+      Environment environment,
       InodeId id,
       Metadata metadata,
       Regions regions,
       PassthroughPolicy policy,
       Condition attached) {
+    this.environment = environment;
     this.id = id;
     this.metadata = metadata;
     this.regions = regions;
@@ -249,15 +253,15 @@ final class OpenRegion {
     attached(made);
   }
 
-  /** The deadline for a call of {@link #attach} that begins now. */
-  static long attachDeadline() {
-    return System.nanoTime() + ATTACH_GRACE.toNanos();
+  /** The deadline for a call of {@link #attach} that begins now. Needs no lock. */
+  long attachDeadline() {
+    return environment.nanos() + ATTACH_GRACE.toNanos();
   }
 
   /**
    * Returns the region, and attaches it first if necessary. Null while nobody has written the file.
    *
-   * @param deadline by System.nanoTime; a region that does not exist by then is lost
+   * @param deadline by {@link Environment#nanos}; a region that does not exist by then is lost
    */
   @Nullable Region attach(long deadline) {
     while (region == null) {
@@ -280,7 +284,7 @@ final class OpenRegion {
         attachExisting();
       }
     } catch (FsException e) {
-      boolean late = System.nanoTime() - deadline > 0;
+      boolean late = environment.nanos() - deadline > 0;
       if (!justBegun || e.errno() != Errno.EIO || late) {
         throw e;
       }
@@ -354,7 +358,7 @@ final class OpenRegion {
                     && !(write
                         && metadata.evictions().isEvictable(id)) // the kernel would not evict
                     && !(writeOnly && regions.isSoonOutgrown())
-                    && policy.hasDescriptor()
+                    && policy.reserveDescriptor()
                 ? backingFile()
                 : null;
       } catch (FsException e) {
@@ -423,7 +427,7 @@ final class OpenRegion {
     if (ended == null) {
       return null;
     }
-    if (ended.metFullMemory()) {
+    if (ended.takeFullMemoryMark()) {
       policy.full();
     }
     return ended.end();

@@ -5,6 +5,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 
 /**
@@ -12,9 +13,9 @@ import java.time.Duration;
  * that notices it gives the name to the new version. The open waits for that and answers ENOENT, as
  * for any file that was replaced after its lookup. So the path is resolved again.
  */
-record OriginOpens(Metadata metadata) {
+record OriginOpens(Environment environment, Metadata metadata) {
   private static final Duration TAKE_OVER = Duration.ofSeconds(10);
-  private static final long PAUSE_MILLIS = 5;
+  private static final Duration PAUSE = Duration.ofMillis(5);
 
   /** Closes the hold if it fails. */
   void prepare(OpenInodes.Hold hold) {
@@ -33,13 +34,13 @@ record OriginOpens(Metadata metadata) {
   }
 
   private void awaitTakeOver(InodeId file, FsException stale) {
-    long start = System.nanoTime();
-    while (System.nanoTime() - start < TAKE_OVER.toNanos()) {
+    long start = environment.nanos();
+    while (environment.nanos() - start < TAKE_OVER.toNanos()) {
       if (metadata.attributes(file).links() == 0) {
         throw new FsException(Errno.ENOENT, stale.detail(), stale);
       }
       try {
-        Thread.sleep(PAUSE_MILLIS);
+        environment.sleep(PAUSE);
       } catch (InterruptedException e) {
         throw OpenInode.interrupted(file, e);
       }

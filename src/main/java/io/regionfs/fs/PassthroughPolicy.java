@@ -3,6 +3,7 @@ package io.regionfs.fs;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Descriptors;
+import io.regionfs.threads.Environment;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
@@ -28,20 +29,23 @@ final class PassthroughPolicy {
    */
   private static final long PAGE_CACHED_BYTES = 256 << 10;
 
+  private final Environment environment;
   private final NodeId self;
   private final boolean wanted;
   private final AtomicInteger uncounted = new AtomicInteger();
   private volatile boolean usable;
   private volatile boolean wasFull;
   private volatile long fullAt;
-  private volatile long warnedAt = System.nanoTime() - WARNING_PAUSE_NANOS;
+  private volatile long warnedAt;
 
   /**
    * @param wanted whether the node's options allow it
    */
-  PassthroughPolicy(NodeId self, boolean wanted) {
+  PassthroughPolicy(Environment environment, NodeId self, boolean wanted) {
+    this.environment = environment;
     this.self = self;
     this.wanted = wanted;
+    this.warnedAt = environment.nanos() - WARNING_PAUSE_NANOS;
   }
 
   /**
@@ -60,7 +64,7 @@ final class PassthroughPolicy {
    * program that there is no room, although other hosts may have some.
    */
   void full() {
-    fullAt = System.nanoTime();
+    fullAt = environment.nanos();
     wasFull = true;
   }
 
@@ -73,7 +77,7 @@ final class PassthroughPolicy {
    * @param hasRoomToGrow whether this host has much memory left
    */
   boolean allows(NodeId home, boolean write, boolean hasRoomToGrow) {
-    boolean full = !hasRoomToGrow || (wasFull && System.nanoTime() - fullAt < FULL_NANOS);
+    boolean full = !hasRoomToGrow || (wasFull && environment.nanos() - fullAt < FULL_NANOS);
     return wanted && usable && home.equals(self) && !(write && full);
   }
 
@@ -83,10 +87,10 @@ final class PassthroughPolicy {
   }
 
   /**
-   * Whether the node can spare the descriptor that a file needs while it is passed through. A file
-   * that the node serves itself needs none.
+   * Counts the descriptor that a file needs while it is passed through; false if the node cannot
+   * spare it. A file that the node serves itself needs none.
    */
-  boolean hasDescriptor() {
+  boolean reserveDescriptor() {
     if (uncounted.decrementAndGet() >= 0) {
       return true;
     }
@@ -96,7 +100,7 @@ final class PassthroughPolicy {
     if (spare > 0) {
       return true;
     }
-    long now = System.nanoTime();
+    long now = environment.nanos();
     if (now - warnedAt >= WARNING_PAUSE_NANOS) {
       warnedAt = now;
       LOG.warn(

@@ -5,14 +5,13 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CountDownLatch;
-import java.util.function.Consumer;
-import java.util.function.LongSupplier;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,9 +38,9 @@ final class PrefetchBuffer {
   private static final long LEAST_WEIGHT = 2048;
 
   private static final int MOST_LISTINGS = 256;
+  private static final Duration SWEEP = Duration.ofSeconds(1);
 
-  private final Consumer<Runnable> later;
-  private final LongSupplier clock;
+  private final Environment environment;
 
   /** The oldest first. */
   @GuardedBy("this")
@@ -63,13 +62,8 @@ final class PrefetchBuffer {
   @GuardedBy("this")
   private boolean sweeping;
 
-  /**
-   * @param later runs a task in another thread after a moment
-   * @param clock as {@link System#nanoTime}
-   */
-  PrefetchBuffer(Consumer<Runnable> later, LongSupplier clock) {
-    this.later = later;
-    this.clock = clock;
+  PrefetchBuffer(Environment environment) {
+    this.environment = environment;
   }
 
   /** How far the files of a listing have been fetched. Guarded by the buffer's monitor. */
@@ -91,11 +85,11 @@ final class PrefetchBuffer {
   }
 
   /** The bytes of one file. Changed under the buffer's monitor. */
-  static final class Slot {
+  final class Slot {
     private final Attributes file;
     private final @Nullable Listing listing;
     private final long since;
-    private final CountDownLatch settled = new CountDownLatch(1);
+    private final CompletableFuture<Void> settled = new CompletableFuture<>();
     private volatile byte @Nullable [] bytes;
     private boolean ahead;
     private long given;
@@ -126,7 +120,9 @@ final class PrefetchBuffer {
     /** Waits for the call to the home. Null if that failed, or the slot has been dropped. */
     byte @Nullable [] await() {
       try {
-        settled.await();
+        if (!settled.isDone()) {
+          environment.await(settled);
+        }
       } catch (InterruptedException e) {
         throw new FsException(Errno.EINTR, "interrupted while reading inode " + file.inode(), e);
       }
@@ -215,7 +211,7 @@ final class PrefetchBuffer {
   @GuardedBy("this")
   private Slot add(Attributes file, @Nullable Listing listing) {
     drop(file.inode());
-    lastAdded = clock.getAsLong();
+    lastAdded = environment.nanos();
     Slot slot = new Slot(file, listing, lastAdded);
     slots.put(file.inode(), slot);
     held += slot.weight();
@@ -224,7 +220,7 @@ final class PrefetchBuffer {
     }
     if (!sweeping) {
       sweeping = true;
-      later.accept(this::sweep);
+      environment.schedule(SWEEP, this::sweep);
     }
     return slot;
   }
@@ -247,7 +243,7 @@ final class PrefetchBuffer {
   synchronized void fill(Slot slot, byte @Nullable [] bytes) {
     if (bytes != null && bytes.length == slot.file.size() && slots.get(slot.file.inode()) == slot) {
       slot.bytes = bytes;
-      slot.settled.countDown();
+      slot.settled.complete(null);
     } else {
       drop(slot);
     }
@@ -266,7 +262,7 @@ final class PrefetchBuffer {
       held -= slot.weight();
       arrived(slot);
       slot.bytes = null;
-      slot.settled.countDown();
+      slot.settled.complete(null);
     }
   }
 
@@ -289,11 +285,11 @@ final class PrefetchBuffer {
 
   /** Drops what nobody has read in time. After a rest, the next program starts afresh. */
   private synchronized void sweep() {
-    long oldest = clock.getAsLong() - KEPT.toNanos();
+    long oldest = environment.nanos() - KEPT.toNanos();
     slots.values().stream().filter(slot -> slot.since - oldest <= 0).toList().forEach(this::drop);
     sweeping = lastAdded - oldest > 0;
     if (sweeping) {
-      later.accept(this::sweep);
+      environment.schedule(SWEEP, this::sweep);
     } else {
       listings.clear();
       credit = FIRST_CREDIT;

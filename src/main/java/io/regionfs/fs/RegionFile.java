@@ -245,21 +245,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void lock(LockRequest request, boolean wait) {
-    boolean takes = request.kind() != LockRequest.Kind.UNLOCK;
-    if (takes) {
-      hold.inode().register();
-    }
-    try {
-      locks.lock(request, wait, backing() == null);
-    } catch (FsException e) {
-      if (!takes || e.errno() != Errno.ESTALE) {
-        throw e;
-      }
-      // The node has joined again, and the request has overtaken the opening of its files.
-      hold.inode().reopen();
-      hold.inode().requireUsable();
-      locks.lock(request, wait, backing() == null);
-    }
+    locks.lock(request, wait, backing() == null);
   }
 
   @Override
@@ -295,8 +281,8 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void flush(long lockOwner) {
-    hold.flushed();
-    locks.flush(lockOwner);
+    hold.onDescriptorClosed();
+    locks.endPosixLocks(lockOwner);
     if (flags.write()) {
       hold.inode().requireUsable();
     }

@@ -4,8 +4,10 @@ import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
 import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.FileSystem.ForgetListener;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
+import io.regionfs.fuse.protocol.ReplyLayout.StatFs;
 import io.regionfs.meta.EvictionCalls;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.NewInode;
@@ -19,6 +21,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
+import io.regionfs.threads.Environment;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Collection;
@@ -36,19 +39,21 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private static final int SYMLINK_MODE = 0777;
   private static final byte[] CAPABILITY = "security.capability".getBytes(StandardCharsets.UTF_8);
 
+  private final Environment environment;
   private final Metadata metadata;
   private final EvictionCalls evictions;
   private final Regions regions;
   private final NodeId self;
   private final PassthroughPolicy policy;
   private final OpenInodes inodes;
+  private final EmptyFiles emptyFiles;
   private final FileAttributes attributes;
   private final ExtendedAttributes xattrs;
   private final SealAttribute seals;
   private final Placement placement;
   private final PrefetchBuffer prefetched;
   private final SmallFiles smallFiles;
-  private final TwinEvictor keeper;
+  private final TwinEvictor evictor;
   private final Coherence coherence;
   private final ExportedFiles exporters;
   private final @Nullable ChangePoller watch;
@@ -60,7 +65,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   /** Whether a home is a program, which stores into the memory that it lends without telling. */
   private final Map<NodeId, Boolean> programs = new ConcurrentHashMap<>();
 
-  private final KnownDirectories directories = new KnownDirectories();
+  private final KnownDirectories directories;
   private volatile @Nullable ForgetListener forgetListener;
 
   /**
@@ -69,26 +74,38 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
    * @param lease under which this node has its locks
    */
   public RegionFileSystem(
-      Metadata metadata, Regions regions, NodeId self, FsOptions options, NodeLease lease) {
+      Environment environment,
+      Metadata metadata,
+      Regions regions,
+      NodeId self,
+      FsOptions options,
+      NodeLease lease) {
+    this.environment = environment;
     this.lease = lease;
     this.metadata = metadata;
     this.evictions = metadata.evictions();
     this.regions = regions;
     this.self = self;
-    this.policy = new PassthroughPolicy(self, options.passThrough());
+    this.directories = new KnownDirectories(environment);
+    this.policy = new PassthroughPolicy(environment, self, options.passThrough());
     this.coherence = options.coherence();
-    this.keeper = new TwinEvictor(options.twinBytes());
-    this.inodes = new OpenInodes(metadata, regions, policy, keeper, options.accessTimes());
+    this.evictor = new TwinEvictor(environment, options.twinBytes());
+    this.inodes =
+        new OpenInodes(environment, metadata, regions, policy, evictor, options.accessTimes());
+    this.emptyFiles = new EmptyFiles(inodes, regions);
     this.watch =
-        coherence == Coherence.NOTIFY ? new ChangePoller(inodes, keeper, this::needsRefresh) : null;
+        coherence == Coherence.NOTIFY
+            ? new ChangePoller(environment, inodes, evictor, this::needsRefresh)
+            : null;
     if (watch != null) {
-      keeper.tell(watch::given);
+      evictor.onPagesGiven(watch::given);
     }
-    this.exporters = new ExportedFiles(metadata, regions, inodes);
+    this.exporters = new ExportedFiles(environment, metadata, regions, inodes);
     this.lifetime = options.lifetime();
     this.replicas = options.replicas();
-    this.attributes = new FileAttributes(metadata, regions, inodes);
-    this.seals = new SealAttribute(metadata, inodes.writtenCloses());
+    this.attributes = new FileAttributes(environment, metadata, regions, inodes);
+    this.seals = new SealAttribute(environment, metadata, inodes.writtenCloses());
+    HomeChoice homes = new HomeChoice(environment, metadata, regions, self);
     this.xattrs =
         new ExtendedAttributes(
             metadata,
@@ -96,11 +113,13 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
             options,
             new ExportAttributes(metadata, self, exporters),
             seals,
+            new HomeAttribute(metadata, regions, self, homes),
             regions,
+            emptyFiles,
             this::refresh);
-    this.placement = new Placement(metadata, new HomeChoice(metadata, regions, self));
-    this.prefetched = new PrefetchBuffer(inodes::later, System::nanoTime);
-    this.smallFiles = new SmallFiles(metadata, regions, self, prefetched);
+    this.placement = new Placement(metadata, homes);
+    this.prefetched = new PrefetchBuffer(environment);
+    this.smallFiles = new SmallFiles(environment, metadata, regions, self, prefetched);
     metadata.onForget(new Forgetting());
     metadata.onDoubtfulOpens(inodes::doubt);
   }
@@ -223,7 +242,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void unlink(InodeId parent, Name name) {
     inodes.drop(metadata.unlink(parent, name));
-    inodes.writtenCloses().flushChanged(); // so that memory and quota are free
+    inodes.writtenCloses().sendChanged(); // so that memory and quota are free
   }
 
   @Override
@@ -279,7 +298,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   public void completeFirstOpen(InodeId inode) {
     Attributes file = metadata.attributes(inode);
     if (file.type() == FileType.FILE && file.atHome() && file.size() == 0) {
-      EmptyFiles.makeRegion(regions, file, file.layout().wanted());
+      emptyFiles.makeRegionOfOpen(file, file.layout().wanted());
     } else if (file.size() == 0) {
       replicateUnwritten(file);
     }
@@ -288,13 +307,13 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   /** Without backups, an empty file could not be written any more after the loss of its home. */
   private void replicateUnwritten(Attributes file) {
     if (file.type() == FileType.FILE && file.layout().wanted() > 1) {
-      EmptyFiles.makeRegion(regions, file, file.layout().wanted());
+      emptyFiles.makeRegion(file, file.layout().wanted());
     }
   }
 
   /** What keeps the twins of mapped pages. */
   public TwinEvictor twins() {
-    return keeper;
+    return evictor;
   }
 
   /** Takes over a twin of an earlier process, if its file has been opened again for writing. */
@@ -315,7 +334,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       hold = inodes.open(inode, true);
     }
     if (hold.inode().hasOrigin()) {
-      new OriginOpens(metadata).prepare(hold);
+      new OriginOpens(environment, metadata).prepare(hold);
     }
     return file(hold, flags, keepsPages, caller);
   }
@@ -335,7 +354,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       hold.mayBeMapped();
     }
     FileLocks fileLocks =
-        new FileLocks(hold.inode().id(), metadata, locks, this::refreshAtLock, lease);
+        new FileLocks(environment, hold.inode(), metadata, locks, this::refreshAtLock, lease);
     return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, smallFiles, caller.pid());
   }
 
@@ -579,14 +598,14 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public void sync() {
-    inodes.writtenCloses().flush();
+    inodes.writtenCloses().sendAll();
     metadata.sync();
   }
 
   @Override
   public void onForget(ForgetListener listener) {
     forgetListener = listener;
-    keeper.kernel(listener);
+    evictor.kernel(listener);
   }
 
   /** Tells the open files, then the listener. */
@@ -678,7 +697,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     if (watch != null) {
       watch.close();
     }
-    keeper.close();
+    evictor.close();
     inodes.close();
     smallFiles.close();
   }

@@ -21,8 +21,10 @@ final class ReplicasAttribute {
 
   private final Metadata metadata;
   private final Regions regions;
+  private final EmptyFiles emptyFiles;
 
-  ReplicasAttribute(Metadata metadata, Regions regions) {
+  ReplicasAttribute(Metadata metadata, Regions regions, EmptyFiles emptyFiles) {
+    this.emptyFiles = emptyFiles;
     this.metadata = metadata;
     this.regions = regions;
   }
@@ -90,7 +92,7 @@ final class ReplicasAttribute {
     if (file.atHome() || file.size() > 0 || file.layout().isReplicated()) {
       regions.keepCopies(file.inode(), file.layout(), wanted);
     } else if (wanted > 1) {
-      EmptyFiles.makeRegion(regions, file, wanted);
+      emptyFiles.makeRegion(file, wanted);
     }
   }
 

@@ -6,7 +6,9 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Seal;
 import io.regionfs.model.UserInput;
+import io.regionfs.threads.Environment;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -24,10 +26,12 @@ final class SealAttribute {
    */
   private static final long CLOSING_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
 
+  private final Environment environment;
   private final Metadata metadata;
   private final WrittenCloses closes;
 
-  SealAttribute(Metadata metadata, WrittenCloses closes) {
+  SealAttribute(Environment environment, Metadata metadata, WrittenCloses closes) {
+    this.environment = environment;
     this.metadata = metadata;
     this.closes = closes;
   }
@@ -52,7 +56,7 @@ final class SealAttribute {
       removeIfSet(inode);
       return;
     }
-    closes.flush();
+    closes.sendAll();
     if (!metadata.attributes(inode).isSealed()) {
       metadata.setXattr(inode, NAME, SEALED.getBytes(StandardCharsets.UTF_8), 0);
       awaitLastClose(inode);
@@ -75,13 +79,13 @@ final class SealAttribute {
 
   /** Waits for a close that may be on its way, and that would seal the file. */
   void awaitLastClose(InodeId file) {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     for (long pause = 1;
         metadata.attributes(file).seal() == Seal.PENDING
-            && System.nanoTime() - start < CLOSING_NANOS;
+            && environment.nanos() - start < CLOSING_NANOS;
         pause *= 2) {
       try {
-        Thread.sleep(Math.min(pause, 32));
+        environment.sleep(Duration.ofMillis(Math.min(pause, 32)));
       } catch (InterruptedException e) {
         throw OpenInode.interrupted(file, e);
       }

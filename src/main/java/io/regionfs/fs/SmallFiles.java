@@ -12,16 +12,15 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -53,20 +52,20 @@ final class SmallFiles implements AutoCloseable {
   private final Regions regions;
   private final NodeId self;
   private final PrefetchBuffer buffer;
-  private final ExecutorService background =
-      new ThreadPoolExecutor(
-          0,
-          THREADS,
-          10,
-          TimeUnit.SECONDS,
-          new SynchronousQueue<>(),
-          DaemonThreads.named("regionfs-prefetch"));
+  private final Workers background;
+  private final AtomicInteger fetching = new AtomicInteger();
 
-  SmallFiles(Metadata metadata, Regions regions, NodeId self, PrefetchBuffer buffer) {
+  SmallFiles(
+      Environment environment,
+      Metadata metadata,
+      Regions regions,
+      NodeId self,
+      PrefetchBuffer buffer) {
     this.metadata = metadata;
     this.regions = regions;
     this.self = self;
     this.buffer = buffer;
+    this.background = new Workers(environment, "regionfs-prefetch", THREADS);
   }
 
   /**
@@ -185,10 +184,23 @@ final class SmallFiles implements AutoCloseable {
             Collectors.groupingBy(slot -> slot.file().home(), HashMap::new, Collectors.toList()));
   }
 
+  /** Nothing is queued: a read would wait behind the calls to a home that does not answer. */
   private void fetchLater(NodeId home, List<Slot> slots) {
+    if (fetching.getAndUpdate(busy -> Math.min(THREADS, busy + 1)) == THREADS) {
+      slots.forEach(buffer::drop);
+      return;
+    }
     try {
-      background.execute(() -> fetch(home, slots));
-    } catch (RejectedExecutionException e) {
+      background.execute(
+          () -> {
+            try {
+              fetch(home, slots);
+            } finally {
+              fetching.decrementAndGet();
+            }
+          });
+    } catch (RejectedExecutionException | OutOfMemoryError e) { // closed, or no thread can start
+      fetching.decrementAndGet();
       slots.forEach(buffer::drop);
     }
   }
@@ -212,17 +224,9 @@ final class SmallFiles implements AutoCloseable {
     }
   }
 
-  /** Waits up to 10 s for the threads. */
   @Override
   public void close() {
-    background.shutdownNow();
+    background.closeAndAwait(Duration.ofSeconds(10));
     buffer.dropAll();
-    try {
-      if (!background.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("a thread that fetches small files still waits for a home");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
   }
 }

@@ -3,12 +3,11 @@ package io.regionfs.fs;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.Regions;
 import io.regionfs.model.InodeId;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.time.Duration;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Future;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -24,28 +23,27 @@ import org.slf4j.LoggerFactory;
  * and then after 0.5 ms at first and every second in the end. The first checks come soon, because
  * the kernel may close the backing file some microseconds after RELEASE.
  *
- * <p>Thread-safe. The monitor of a {@link Survivor} is taken before the lock of its inode.
+ * <p>Thread-safe. The lock of a {@link Survivor} is taken before that of its inode.
  */
 final class SurvivingOpens implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(SurvivingOpens.class);
   private static final long FIRST_MICROS = 500;
   private static final long LONGEST_MICROS = 1_000_000;
 
+  private final Environment environment;
   private final Regions regions;
   private final Consumer<OpenInode> release;
   private final ConcurrentHashMap<InodeId, Survivor> survivors = new ConcurrentHashMap<>();
-  private final ScheduledThreadPoolExecutor executor =
-      new ScheduledThreadPoolExecutor(1, DaemonThreads.named("regionfs-surviving-opens"));
+  private final Workers workers;
 
   /**
    * @param release ends one local open for writing
    */
-  SurvivingOpens(Regions regions, Consumer<OpenInode> release) {
+  SurvivingOpens(Environment environment, Regions regions, Consumer<OpenInode> release) {
+    this.environment = environment;
     this.regions = regions;
     this.release = release;
-    executor.setKeepAliveTime(10, TimeUnit.SECONDS);
-    executor.allowCoreThreadTimeOut(true);
-    executor.setRemoveOnCancelPolicy(true);
+    this.workers = new Workers(environment, "regionfs-surviving-opens", 1);
   }
 
   /** Takes over a local open for writing, and ends it when no program uses the file any more. */
@@ -79,14 +77,7 @@ final class SurvivingOpens implements AutoCloseable {
    */
   @Override
   public void close() {
-    executor.shutdownNow();
-    try {
-      if (!executor.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("the close of a file that was mapped still waits for an answer");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    workers.closeAndAwait(Duration.ofSeconds(10));
     for (Survivor survivor : survivors.values()) {
       if (regions.isUsedByKernel(survivor.inode.id())) {
         survivor.inode.leaveUnsettled();
@@ -97,45 +88,51 @@ final class SurvivingOpens implements AutoCloseable {
   /** The one local open that stands for all programs that use the file unseen. */
   private final class Survivor {
     private final OpenInode inode;
+    private final Lock lock = environment.newLock();
 
-    @GuardedBy("this")
+    @GuardedBy("lock")
     private boolean ended;
 
-    @GuardedBy("this")
-    private @Nullable Future<?> next;
+    @GuardedBy("lock")
+    private Environment.@Nullable Timer next;
 
     Survivor(OpenInode inode) {
       this.inode = inode;
     }
 
     /** If true, the check that ends this open is still to come. */
-    synchronized boolean goesOn() {
-      return !ended;
+    boolean goesOn() {
+      lock.lock();
+      try {
+        return !ended;
+      } finally {
+        lock.unlock();
+      }
     }
 
     /**
      * @param micros until the next check, if the file is still used
      */
     void check(long micros) {
-      if (endsNow(micros)) {
-        release.accept(inode);
+      lock.lock();
+      try {
+        if (ended) {
+          return;
+        }
+        if (next != null) {
+          next.cancel();
+        }
+        if (isUsed()) {
+          long later = Math.min(LONGEST_MICROS, 2 * micros);
+          next = workers.schedule(Duration.ofNanos(1000 * micros), () -> check(later));
+          return;
+        }
+        ended = true;
+        survivors.remove(inode.id(), this);
+      } finally {
+        lock.unlock();
       }
-    }
-
-    private synchronized boolean endsNow(long micros) {
-      if (ended) {
-        return false;
-      }
-      if (next != null) {
-        next.cancel(false);
-      }
-      if (isUsed()) {
-        checkIn(micros);
-        return false;
-      }
-      ended = true;
-      survivors.remove(inode.id(), this);
-      return true;
+      release.accept(inode);
     }
 
     private boolean isUsed() {
@@ -144,16 +141,6 @@ final class SurvivingOpens implements AutoCloseable {
       } catch (RuntimeException e) {
         LOG.warn("inode {} stays open for writing for now: {}", inode.id(), e.getMessage(), e);
         return true;
-      }
-    }
-
-    @GuardedBy("this")
-    private void checkIn(long micros) {
-      long later = Math.min(LONGEST_MICROS, 2 * micros);
-      try {
-        next = executor.schedule(() -> check(later), micros, TimeUnit.MICROSECONDS);
-      } catch (RejectedExecutionException e) {
-        LOG.debug("inode {} is left to the next node", inode.id(), e);
       }
     }
   }

@@ -7,12 +7,13 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.threads.Environment;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -30,6 +31,7 @@ final class UnreportedReads {
   /** If the service is away for so long, further reads do not move access times. */
   private static final int MOST = 200_000;
 
+  private final Environment environment;
   private final Metadata metadata;
   private final Consumer<Runnable> later;
 
@@ -38,13 +40,14 @@ final class UnreportedReads {
 
   private final AtomicBoolean scheduled = new AtomicBoolean();
 
-  /** Held during a report. */
-  private final ReentrantLock reporting = new ReentrantLock(true);
+  /** Completes when the latest report has ended. Set before that report takes its reads. */
+  private volatile CompletableFuture<Void> reported = CompletableFuture.completedFuture(null);
 
   /**
    * @param later runs a task in another thread after a moment, in which further reads gather
    */
-  UnreportedReads(Metadata metadata, Consumer<Runnable> later) {
+  UnreportedReads(Environment environment, Metadata metadata, Consumer<Runnable> later) {
+    this.environment = environment;
     this.metadata = metadata;
     this.later = later;
   }
@@ -81,15 +84,10 @@ final class UnreportedReads {
 
   /** A program is about to set the access time. Waits if the file is being reported. */
   void cancel(InodeId file) {
-    if (reads.remove(file) != null) {
-      lock();
-      reporting.unlock();
-    }
-  }
-
-  private void lock() {
     try {
-      reporting.lockInterruptibly();
+      if (reads.remove(file) != null) {
+        environment.await(reported);
+      }
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "interrupted while access times were reported", e);
     }
@@ -123,7 +121,8 @@ final class UnreportedReads {
   }
 
   private void reportSome() {
-    lock();
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    reported = ended;
     try {
       List<List<Read>> some = reads.values().stream().limit(MOST_AT_ONCE).toList();
       try {
@@ -136,7 +135,7 @@ final class UnreportedReads {
       }
       some.forEach(ofFile -> reads.remove(ofFile.get(0).inode(), ofFile));
     } finally {
-      reporting.unlock();
+      ended.complete(null);
     }
   }
 }

@@ -4,11 +4,12 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Predicate;
 
 /**
@@ -34,7 +35,7 @@ final class WrittenCloses {
   private final CloseQueue closeQueue;
 
   /** Held while closes that have left the queue are not committed. */
-  private final ReentrantLock sending = new ReentrantLock();
+  private final Lock sending;
 
   @GuardedBy("this")
   private final Set<OpenInode> queue = new LinkedHashSet<>();
@@ -42,7 +43,8 @@ final class WrittenCloses {
   @GuardedBy("this")
   private boolean scheduled;
 
-  WrittenCloses(Metadata metadata, CloseQueue closeQueue) {
+  WrittenCloses(Environment environment, Metadata metadata, CloseQueue closeQueue) {
+    this.sending = environment.newLock();
     this.metadata = metadata;
     this.closeQueue = closeQueue;
   }
@@ -63,10 +65,10 @@ final class WrittenCloses {
       scheduled = true;
     }
     if (first) {
-      closeQueue.after(DELAY.toNanos(), this::sendDue);
+      closeQueue.after(DELAY, this::sendDue);
     }
     if (full) {
-      closeQueue.soon(this::send);
+      closeQueue.soon(this::sendInBackground);
     }
     return true;
   }
@@ -75,19 +77,19 @@ final class WrittenCloses {
     synchronized (this) {
       scheduled = false;
     }
-    send();
+    sendInBackground();
   }
 
-  private void send() {
+  private void sendInBackground() {
     try {
-      flush();
+      sendAll();
     } catch (FsException e) {
       Thread.currentThread().interrupt(); // the node ends, and closes all files itself
     }
   }
 
   /** Returns when the closes so far are committed, or left to the retries of {@link CloseQueue}. */
-  void flush() {
+  void sendAll() {
     try {
       sending.lockInterruptibly();
     } catch (InterruptedException e) {
@@ -101,7 +103,7 @@ final class WrittenCloses {
   }
 
   /** Closes the files that have changed since they were queued: they may have lost their names. */
-  void flushChanged() {
+  void sendChanged() {
     closeQueue.settleAll(take(inode -> !metadata.hasPartialLease(inode.id())));
   }
 

@@ -20,6 +20,7 @@ import io.regionfs.posix.MountTable;
 import io.regionfs.restart.LockRecords;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -112,7 +113,7 @@ public final class FuseMount implements AutoCloseable {
   @SuppressWarnings("MustBeClosedChecker") // the caller closes it
   public static FuseMount mount(Path directory, FileSystem fileSystem, FuseOptions options)
       throws IOException {
-    MountRecords records = MountRecords.inMemory();
+    MountRecords records = MountRecords.inMemory(SystemEnvironment.ofProcess());
     try {
       FuseMount mount = mount(directory, fileSystem, options, records, false);
       var unused = mount.ended().thenRun(records::close);

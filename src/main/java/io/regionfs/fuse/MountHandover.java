@@ -5,8 +5,8 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.fuse.transport.DeviceChannel;
 import io.regionfs.fuse.transport.Transport;
 import io.regionfs.posix.PageTables;
-import io.regionfs.restart.ConnectionHolder;
 import io.regionfs.restart.MountRecords;
+import io.regionfs.restart.Watchdog;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -37,7 +37,7 @@ public final class MountHandover {
   private volatile @Nullable Duration cacheTime;
 
   @GuardedBy("this")
-  private @Nullable ConnectionHolder holder;
+  private @Nullable Watchdog watchdog;
 
   @GuardedBy("this")
   private boolean closed;
@@ -85,18 +85,18 @@ public final class MountHandover {
   }
 
   synchronized void guard(String device) {
-    holder = ConnectionHolder.guard(device);
+    watchdog = Watchdog.guard(device);
   }
 
-  /** Replaces the holder of the connection. */
-  public synchronized void hold(ConnectionHolder.Plan plan) throws IOException {
+  /** Replaces the watchdog. */
+  public synchronized void hold(Watchdog.Plan plan) throws IOException {
     if (closed) {
       throw new IOException("the mount is being closed");
     }
-    ConnectionHolder before = holder;
+    Watchdog before = watchdog;
     // Another mount may have got the number of one that has ended, and must never be aborted.
     String device = new DeviceChannel(fd).isConnected() ? records.connection().device() : "ended";
-    holder = ConnectionHolder.start(device, fd, plan);
+    watchdog = Watchdog.start(device, fd, plan);
     if (before != null) {
       before.close();
     }
@@ -135,8 +135,8 @@ public final class MountHandover {
   synchronized void close() {
     closed = true;
     service.notices().close();
-    if (holder != null) {
-      holder.close();
+    if (watchdog != null) {
+      watchdog.close();
     }
   }
 }

@@ -81,7 +81,7 @@ final class Commands {
     List<InodeId> forgotten = withPartialLeases(operation, inodes);
     cache.change(forgotten);
     try {
-      Reply own = delegated.carryOut(operation);
+      Reply own = delegated.execute(operation);
       if (own == null) {
         cache.sending(inodes);
         return call(operation, forgotten);
@@ -117,7 +117,7 @@ final class Commands {
 
   private Reply call(Operation.Builder operation, List<InodeId> forgotten) {
     if (operation.getCreate().getType() == FileType.FILE_TYPE_DIRECTORY) {
-      delegated.request(operation.getCreateBuilder());
+      delegated.askFor(operation.getCreateBuilder());
     }
     Request.Builder request = request().setOperation(operation);
     for (InodeId inode : forgotten) {
@@ -133,7 +133,7 @@ final class Commands {
     }
     Reply reply = command(request);
     if (operation.getCreate().getDelegateTo() != 0) {
-      delegated.requested(
+      delegated.onCreated(
           operation.getCreate(), reply.hasDelegation() ? reply.getDelegation() : null);
     }
     return reply;

@@ -24,10 +24,10 @@ public interface DelegatedDirectories {
   DelegatedDirectories NONE =
       new DelegatedDirectories() {
         @Override
-        public void request(Create.Builder directory) {}
+        public void askFor(Create.Builder directory) {}
 
         @Override
-        public void requested(Create asked, @Nullable SnapshotInode directory) {}
+        public void onCreated(Create asked, @Nullable SnapshotInode directory) {}
 
         @Override
         public boolean holds(InodeId inode) {
@@ -45,39 +45,29 @@ public interface DelegatedDirectories {
         }
 
         @Override
-        public @Nullable Reply carryOut(Operation.Builder operation) {
+        public @Nullable Reply execute(Operation.Builder operation) {
           return null;
         }
 
         @Override
-        public void recalled(List<Long> inodes, boolean forOthers) {}
+        public void onRecall(List<Long> inodes, boolean forOthers) {}
 
         @Override
         public void sync() {}
 
         @Override
-        public void leaseLost() {}
+        public void onLeaseLost() {}
 
         @Override
-        public void rejoined() {}
+        public void onRejoined() {}
       };
 
-  /** What the delegated directories need of the node's metadata client. */
-  interface Service {
-    /** That of the client. */
+  /** What the delegated directories need of the node's metadata client. None of this waits. */
+  interface Client {
     Environment environment();
-
-    /** Sends an operation, and repeats it until the service answers. */
-    Reply send(Operation.Builder operation);
-
-    /** Sends a query, and repeats it until the service answers. */
-    Reply ask(Query.Builder query);
 
     /** Whether nothing can have been recalled from this node without its knowledge. */
     boolean isLeaseHeld();
-
-    /** Drops everything that is cached of these inodes, also in the kernel. */
-    void forget(List<InodeId> inodes);
 
     /**
      * Those of the files that are open under a lease ({@link Metadata#openUnderLease}). The caller
@@ -91,15 +81,27 @@ public interface DelegatedDirectories {
     void granted(List<FileLock> locks);
   }
 
+  /** The client with its methods that wait. */
+  interface Service extends Client {
+    /** Sends an operation, and repeats it until the service answers. */
+    Reply send(Operation.Builder operation);
+
+    /** Sends a query, and repeats it until the service answers. */
+    Reply ask(Query.Builder query);
+
+    /** Drops everything that is cached of these inodes, also in the kernel. */
+    void forget(List<InodeId> inodes);
+  }
+
   /** Asks the service to delegate the directory that this command creates. */
-  void request(Create.Builder directory);
+  void askFor(Create.Builder directory);
 
   /**
    * The service has carried out a command that asked for its new directory.
    *
    * @param directory null: it is not delegated
    */
-  void requested(Create asked, @Nullable SnapshotInode directory);
+  void onCreated(Create asked, @Nullable SnapshotInode directory);
 
   /** How commands here stay within quotas. */
   default DelegatedQuotas quotas() {
@@ -107,7 +109,7 @@ public interface DelegatedDirectories {
   }
 
   /** Somebody looked up a name in a directory. */
-  default void found(InodeId directory, InodeId inode) {}
+  default void onFound(InodeId directory, InodeId inode) {}
 
   /** Whether the inode is in a delegated directory, or is one. */
   boolean holds(InodeId inode);
@@ -122,24 +124,24 @@ public interface DelegatedDirectories {
    * Null: the service has to carry out the operation. Delegated directories that it names have then
    * been returned.
    */
-  @Nullable Reply carryOut(Operation.Builder operation);
+  @Nullable Reply execute(Operation.Builder operation);
 
   /**
    * The service wants these directories back, or the directories of these files.
    *
    * @param forOthers whether another node needs them, rather than a command of this one
    */
-  void recalled(List<Long> inodes, boolean forOthers);
+  void onRecall(List<Long> inodes, boolean forOthers);
 
   /** Returns when the service has committed everything that was carried out here. */
   void sync();
 
   /** The node's lease has run out. It is going to join again. */
-  void leaseLost();
+  void onLeaseLost();
 
   /** As {@link MetadataClient#giveUpAfter}. */
   default void giveUpAfter(Duration limit) {}
 
   /** The node has joined again. Returns when the service knows all that was carried out here. */
-  void rejoined();
+  void onRejoined();
 }

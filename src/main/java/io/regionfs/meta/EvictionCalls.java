@@ -38,6 +38,7 @@ public final class EvictionCalls {
   private final Set<InodeId> evictable = new LinkedHashSet<>();
 
   private volatile boolean active;
+  private volatile Runnable onActivation = () -> {};
   private volatile NodeId nextHome = NodeId.NONE;
 
   /**
@@ -53,6 +54,19 @@ public final class EvictionCalls {
     return active;
   }
 
+  /** Sets who is told that {@link #isActive} has become true. The listener must not wait. */
+  public void whenActivated(Runnable listener) {
+    onActivation = listener;
+  }
+
+  private void setActive(boolean now) {
+    boolean before = active;
+    active = now;
+    if (now && !before) {
+      onActivation.run();
+    }
+  }
+
   /** A program has opened an existing file. Makes no call. */
   public void opened(InodeId file) {
     opens.add(file);
@@ -63,7 +77,7 @@ public final class EvictionCalls {
   }
 
   void renewed(RenewReply reply) {
-    active = reply.hasEvictable();
+    setActive(reply.hasEvictable());
     nextHome = new NodeId(reply.getEvictable().getNextHome());
     if (!active) {
       opens.clear();
@@ -73,7 +87,7 @@ public final class EvictionCalls {
   /** Takes the reply to a creation, or to an open for writing, that concerns these inodes. */
   void learn(Reply reply, InodeId... inodes) {
     if (reply.hasEvictable()) {
-      active = true;
+      setActive(true);
       nextHome = new NodeId(reply.getEvictable().getNextHome());
     } else if (!active) {
       return;
@@ -113,7 +127,7 @@ public final class EvictionCalls {
             .setBytes(bytes)
             .setInode(file == null ? 0 : file.value());
     Reply reply = send(Operation.newBuilder().setMakeRoom(ask));
-    active = reply.hasRoom();
+    setActive(reply.hasRoom());
     return reply.getRoom();
   }
 

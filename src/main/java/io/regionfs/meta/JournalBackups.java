@@ -22,7 +22,7 @@ public interface JournalBackups {
    */
   @Nullable Session open(int hosts);
 
-  /** The replicas of the journal from one command on. Only {@link #flush} waits. */
+  /** The replicas of the journal from one command on. Only {@link #sendAdded} waits. */
   interface Session {
     long id();
 
@@ -40,10 +40,10 @@ public interface JournalBackups {
 
     /**
      * Adds a command, in the order of the numbers. It leaves this host with the next {@link
-     * #flush}.
+     * #sendAdded}.
      *
      * @param made the file that was passed to {@link #makeRegion} for this command, if any
-     * @return whether so much waits that it is time to flush
+     * @return whether so much waits that it is time to send
      */
     boolean add(Delegated command, @Nullable Attributes made);
 
@@ -52,9 +52,9 @@ public interface JournalBackups {
      *
      * @return false if the session has broken or was closed before
      */
-    boolean flush();
+    boolean sendAdded();
 
-    /** {@link #flush} has failed, so the hosts may not have heard of this new file. */
+    /** {@link #sendAdded} has failed, so the hosts may not have heard of this new file. */
     void doubt(InodeId made);
 
     /** The service has committed the commands up to this number. */

@@ -21,6 +21,7 @@ final class KnownNodes {
   private final Supplier<List<ClusterNode>> list;
   private volatile @Nullable Listing listing;
   private volatile long version;
+  private volatile Runnable onChange = () -> {};
 
   private record Listing(
       Map<NodeId, ClusterNode> nodes, List<ClusterNode> living, long version, long heardNanos) {}
@@ -40,7 +41,14 @@ final class KnownNodes {
 
   /** Sets the present version of the service's list. */
   void version(long now) {
-    version = now;
+    if (version != now) {
+      version = now;
+      onChange.run();
+    }
+  }
+
+  void whenChanged(Runnable listener) {
+    onChange = listener;
   }
 
   /** The list is known to be outdated. */
@@ -89,7 +97,7 @@ final class KnownNodes {
   private Listing heard(List<ClusterNode> nodes, long version) {
     Map<NodeId, ClusterNode> byId =
         nodes.stream().collect(Collectors.toUnmodifiableMap(ClusterNode::id, Function.identity()));
-    List<ClusterNode> living = byId.values().stream().filter(ClusterNode::alive).toList();
+    List<ClusterNode> living = nodes.stream().filter(ClusterNode::alive).toList();
     Listing fresh = new Listing(byId, living, version, environment.nanos());
     listing = fresh;
     return fresh;

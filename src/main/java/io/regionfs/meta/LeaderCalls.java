@@ -18,6 +18,7 @@ import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -25,7 +26,16 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Calls the replica that leads, and repeats a call until a replica answers. A command keeps its
- * number over all attempts, so the service carries it out once.
+ * number over all attempts, so the service carries it out once. No lock is held during a call.
+ *
+ * <p>The numbers belong to a session:
+ *
+ * <pre>
+ * none    → opening  the first command opens one; other commands wait for the outcome
+ * opening → open     the service has committed that
+ * opening → none     the call has failed; the next command tries again
+ * open    → none     the service has ended it; a command that may have been carried out gets EIO
+ * </pre>
  */
 final class LeaderCalls implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeaderCalls.class);
@@ -36,11 +46,7 @@ final class LeaderCalls implements AutoCloseable {
   private final MetadataClientOptions options;
   private final LeaderSearch search;
 
-  /** Held by the thread that opens a session, until the service has answered. */
-  private final java.util.concurrent.locks.Lock opening;
-
-  /** Null if no session is open. */
-  private volatile @Nullable ClientSession session;
+  private final AtomicReference<@Nullable ClientSession> session = new AtomicReference<>();
 
   private volatile String clusterId = "";
   private volatile Sender sender = Sender.getDefaultInstance();
@@ -57,17 +63,24 @@ final class LeaderCalls implements AutoCloseable {
 
   LeaderCalls(Environment environment, Replicas replicas, MetadataClientOptions options) {
     this.environment = environment;
-    this.opening = environment.newLock();
     this.options = options;
     this.search = new LeaderSearch(environment, replicas);
   }
 
-  /** Whether one of the attempts of a command may have been carried out. */
-  private static final class Fate {
+  /** What has become of the attempts of one call. */
+  private static final class Attempts {
+    /** When the caller began to wait, by {@link Environment#nanos}. */
+    private final long start;
+
+    /** Whether one of them may have been carried out. */
     private boolean maybeDone;
 
     /** The clients that got the command, and have not answered. */
     private List<RpcClient> unanswered = List.of();
+
+    Attempts(long start) {
+      this.start = start;
+    }
 
     void gotNoAnswerFrom(RpcClient replica) {
       maybeDone = true;
@@ -104,18 +117,18 @@ final class LeaderCalls implements AutoCloseable {
   /** As {@link #ask}, but returns a refusal instead of throwing. */
   Reply answer(Request.Builder request) {
     try {
-      return repeat(asked(request), new Fate());
+      return repeat(asked(request), new Attempts(environment.nanos()));
     } catch (InterruptedException e) {
       throw interrupted(e);
     }
   }
 
   private Request asked(Request.Builder request) {
-    ClientSession open = session;
+    ClientSession open = session.get();
     return request
         .setVersion(MetadataProtocol.VERSION)
         .setSender(sender)
-        .setClientId(open == null ? 0 : open.id())
+        .setClientId(open != null && open.isOpen() ? open.id() : 0)
         .build();
   }
 
@@ -143,15 +156,15 @@ final class LeaderCalls implements AutoCloseable {
 
   /** Null if the command must be repeated in a new session. */
   private @Nullable Reply tryCommand(Request.Builder request) throws InterruptedException {
-    ClientSession open = openSession();
-    Fate fate = new Fate();
-    Reply reply = send(open, request, fate);
+    Attempts attempts = new Attempts(environment.nanos());
+    ClientSession open = openSession(attempts.start);
+    Reply reply = send(open, request, attempts);
     if (!reply.getNoSession()) {
       return reply;
     }
     LOG.warn("The metadata service ended the session of this client; opening another");
-    forget(open);
-    if (fate.maybeDone) {
+    session.compareAndSet(open, null);
+    if (attempts.maybeDone) {
       throw new FsException(
           Errno.EIO,
           "the metadata service ended this client's session before it said whether it carried out"
@@ -160,7 +173,7 @@ final class LeaderCalls implements AutoCloseable {
     return null;
   }
 
-  private Reply send(ClientSession open, Request.Builder request, Fate fate)
+  private Reply send(ClientSession open, Request.Builder request, Attempts attempts)
       throws InterruptedException {
     CommandNumbers sequences = open.sequences();
     long sequence = sequences.begin();
@@ -174,7 +187,7 @@ final class LeaderCalls implements AutoCloseable {
           .setAcknowledged(sequences.acknowledged());
       RequestProgress progress = CommandProgress.of(request.getOperation());
       progress.sending(open.id(), sequence);
-      Reply reply = repeat(request.build(), fate);
+      Reply reply = repeat(request.build(), attempts);
       // Before the number ends, because the service may forget the reply then.
       if (reply.getErrno() == 0) {
         progress.done(reply.getAttributes().getInode());
@@ -184,7 +197,7 @@ final class LeaderCalls implements AutoCloseable {
       return reply;
     } catch (InterruptedException | FsException e) {
       // The command must not wait in a socket, and be carried out after newer ones.
-      fate.unanswered.forEach(RpcClient::hangUp);
+      attempts.unanswered.forEach(RpcClient::hangUp);
       throw e;
     } finally {
       sequences.end(sequence);
@@ -205,7 +218,7 @@ final class LeaderCalls implements AutoCloseable {
             .setSequence(sequence)
             .setOperation(Operation.newBuilder().setOpen(Open.getDefaultInstance()));
     try {
-      Reply reply = repeat(probe.build(), new Fate());
+      Reply reply = repeat(probe.build(), new Attempts(environment.nanos()));
       Errno errno = reply.getErrno() == 0 ? null : Errno.of(reply.getErrno());
       return reply.getNoSession() || errno == Errno.EIO || errno == Errno.ENOSPC ? null : reply;
     } catch (InterruptedException e) {
@@ -213,35 +226,34 @@ final class LeaderCalls implements AutoCloseable {
     }
   }
 
-  private ClientSession openSession() throws InterruptedException {
-    ClientSession open = session;
-    if (open != null) {
-      return open;
-    }
-    opening.lockInterruptibly();
-    try {
-      open = session;
-      if (open == null) {
-        open = new ClientSession(environment);
-        OpenSession message = OpenSession.newBuilder().setClusterId(clusterId).build();
-        Operation operation = Operation.newBuilder().setOpenSession(message).build();
-        checked(send(open, Request.newBuilder().setOperation(operation), new Fate()));
-        session = open;
+  private ClientSession openSession(long start) throws InterruptedException {
+    while (true) {
+      ClientSession known = session.get();
+      if (known == null) {
+        open(new ClientSession(environment), start);
+      } else if (known.isOpen()) {
+        return known;
+      } else if (!environment.await(known.opened, options.attempt()) || !known.isOpen()) {
+        checkPatience(start);
       }
-      return open;
-    } finally {
-      opening.unlock();
     }
   }
 
-  private void forget(ClientSession ended) throws InterruptedException {
-    opening.lockInterruptibly();
+  /** Does nothing if another thread has begun to open one. */
+  private void open(ClientSession fresh, long start) throws InterruptedException {
+    if (!session.compareAndSet(null, fresh)) {
+      return;
+    }
     try {
-      if (session == ended) {
-        session = null;
-      }
+      OpenSession message = OpenSession.newBuilder().setClusterId(clusterId).build();
+      Operation operation = Operation.newBuilder().setOpenSession(message).build();
+      checked(send(fresh, Request.newBuilder().setOperation(operation), new Attempts(start)));
+      fresh.opened.complete(true);
     } finally {
-      opening.unlock();
+      if (!fresh.isOpen()) {
+        session.set(null);
+        fresh.opened.complete(false);
+      }
     }
   }
 
@@ -250,7 +262,7 @@ final class LeaderCalls implements AutoCloseable {
     long start = environment.nanos();
     try {
       Target asked = search.target();
-      Reply reply = attempt(asked, asked(request), within, new Fate());
+      Reply reply = attempt(asked, asked(request), within, new Attempts(start));
       if (reply == null || !isAnswer(reply)) {
         findAnother(asked, reply);
         if (isPastLastAttempts()) {
@@ -272,7 +284,7 @@ final class LeaderCalls implements AutoCloseable {
       for (int failures = 0; !closed; failures++) {
         Target asked = search.target();
         Duration left = Duration.ofNanos(Math.max(1, end - environment.nanos()));
-        Reply reply = attempt(asked, call, left, new Fate());
+        Reply reply = attempt(asked, call, left, new Attempts(environment.nanos()));
         if (reply != null && isAnswer(reply)) {
           return checked(reply);
         }
@@ -288,8 +300,8 @@ final class LeaderCalls implements AutoCloseable {
     }
   }
 
-  private Reply repeat(Request request, Fate fate) throws InterruptedException {
-    long start = environment.nanos();
+  private Reply repeat(Request request, Attempts attempts) throws InterruptedException {
+    long start = attempts.start;
     long followed = 0;
     int failures = 0;
     while (true) {
@@ -300,7 +312,7 @@ final class LeaderCalls implements AutoCloseable {
         throw silent(start);
       }
       Target asked = search.target();
-      Reply reply = attempt(asked, request, options.attempt(), fate);
+      Reply reply = attempt(asked, request, options.attempt(), attempts);
       if (reply != null && isAnswer(reply)) {
         return reply;
       }
@@ -339,7 +351,7 @@ final class LeaderCalls implements AutoCloseable {
   }
 
   /** Null if the replica did not answer, or if another replica turned out to lead meanwhile. */
-  private @Nullable Reply attempt(Target asked, Request request, Duration within, Fate fate)
+  private @Nullable Reply attempt(Target asked, Request request, Duration within, Attempts attempts)
       throws InterruptedException {
     if (Thread.interrupted()) {
       throw new InterruptedException("interrupted before the request was sent");
@@ -351,15 +363,15 @@ final class LeaderCalls implements AutoCloseable {
       if (isAnswer(reply)) {
         search.answered(asked);
       } else {
-        fate.maybeDone = true; // it may have been the leader when it received the command
+        attempts.maybeDone = true; // it may have been the leader when it received the command
       }
       return reply;
     } catch (InterruptedException e) {
-      fate.gotNoAnswerFrom(client);
+      attempts.gotNoAnswerFrom(client);
       throw e;
     } catch (RpcException e) {
       if (e.outcome() == Outcome.UNKNOWN) {
-        fate.gotNoAnswerFrom(client);
+        attempts.gotNoAnswerFrom(client);
       }
       LOG.debug("{} did not answer {}: {}", asked, request.getCallCase(), e.getMessage());
       return null;

@@ -24,6 +24,12 @@ import org.slf4j.LoggerFactory;
  * one replica after the other. A leader that was stopped or cut off cannot say so. So when a
  * replica keeps a caller waiting, the other replicas are asked who leads.
  *
+ * <pre>
+ * trying → named   a replica names a leader of a later term, or one that has not been silent
+ * named  → named   the same
+ * either → trying  the replica is silent, or names nobody new: the next one has its turn
+ * </pre>
+ *
  * <p>Safe for use by many threads.
  */
 final class LeaderSearch implements AutoCloseable {

@@ -27,12 +27,18 @@ import org.slf4j.LoggerFactory;
 /**
  * A node's calls about locks. Safe for use by many threads.
  *
- * <ul>
- *   <li>The leader tells the node when a waiting request has got its lock. This message may get
- *       lost, so the waiting thread also asks from time to time.
- *   <li>When a caller gives up and the outcome is unknown, a background thread cancels the request.
- *       Until this is done, the next request of the same owner for the same inode waits.
- * </ul>
+ * <pre>
+ * asking     → granted, refused  by the answer
+ * asking     → waiting           the service has queued the request
+ * waiting    → asking            the leader says that it is granted; or after 1 to 4 s, as that may get lost
+ * either     → cancelling        the caller gives up, or the outcome is not known
+ * cancelling → granted           the request was granted first, and the caller has waited for this answer
+ * cancelling → unlocking         it was granted first, and the caller has gone
+ * cancelling → refused           otherwise
+ * </pre>
+ *
+ * <p>A worker repeats a cancellation or an unlock until it is answered. Until then, the next
+ * request of the same owner for the same inode waits.
  */
 final class LockCalls implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LockCalls.class);

@@ -8,7 +8,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.Release;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.JoinReply;
-import io.regionfs.proto.Origin;
+import io.regionfs.proto.ProcessSite;
 import io.regionfs.proto.QuotaNotice;
 import io.regionfs.proto.Renew;
 import io.regionfs.proto.RenewReply;
@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -35,8 +36,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's membership in the cluster. {@link #join} joins, {@link #start} starts a thread that
- * renews the lease, and {@link #close} leaves.
+ * A node's membership in the cluster. Its events are the answers to renewals, which one thread
+ * sends. They are the only calls of an idle node.
+ *
+ * <pre>
+ * joining → member    {@link #join}: the service has admitted this process
+ * member  → member    a renewal is granted, and extends the leases of the cache and of the locks
+ * member  → expired   a renewal says that the lease has run out; delegated directories are suspended
+ * expired → member    a join is answered; then directories are returned, and files opened again
+ * any     → replaced  another process has joined as this node; for good
+ * any     → left      {@link #close}
+ * </pre>
  */
 public final class Membership implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
@@ -87,7 +97,16 @@ public final class Membership implements AutoCloseable {
 
   private final AtomicLong missedRenewals = new AtomicLong();
   private final AtomicLong lostLeases = new AtomicLong();
+
+  /** Less than {@link #lostLeases} while the membership is expired. */
   private volatile long lostBeforeJoin;
+
+  private volatile Runnable watcher = () -> {};
+
+  /** These two change with joins and renewals, of which one runs at a time. */
+  private Environment.@Nullable Timer leaseEnd;
+
+  private long nodesVersion;
 
   /**
    * Identifies a node.
@@ -99,7 +118,7 @@ public final class Membership implements AutoCloseable {
    * @param readOnly whether it may not change anything, and lends no memory
    * @param program whether it is a program without a mount, which lends no memory. The service
    *     forgets it when it has ended
-   * @param origin where the process runs; null: no other process can have this key
+   * @param site where the process runs; null: no other process can have this key
    */
   public record Identity(
       String name,
@@ -108,7 +127,7 @@ public final class Membership implements AutoCloseable {
       InetSocketAddress data,
       boolean readOnly,
       boolean program,
-      @Nullable Origin origin) {
+      @Nullable ProcessSite site) {
     public Identity(
         String name,
         long key,
@@ -124,7 +143,7 @@ public final class Membership implements AutoCloseable {
     }
 
     public Identity named(String other) {
-      return new Identity(other, key, rpc, data, readOnly, program, origin);
+      return new Identity(other, key, rpc, data, readOnly, program, site);
     }
   }
 
@@ -220,13 +239,13 @@ public final class Membership implements AutoCloseable {
             .setKnowsEviction(true)
             .setIncarnation(incarnation)
             .setVersion(Release.version());
-    if (identity.origin != null) {
-      node.setOrigin(identity.origin);
+    if (identity.site != null) {
+      node.setSite(identity.site);
     }
     if (resumption != null) {
       node.setResumption(resumption);
     }
-    metadata.cache().endLease();
+    endLease();
     long sent = environment.nanos();
     Reply answer = askToJoin(node, Duration.ZERO);
     long refused = environment.nanos();
@@ -248,8 +267,30 @@ public final class Membership implements AutoCloseable {
     metadata.calls().cluster(reply.getClusterId());
     metadata.calls().sender(sender(reply));
     metadata.speakFor(new NodeId(reply.getNode()));
-    metadata.cache().extend(reply.getTerm(), sent, cacheLeaseNanos(reply));
+    extendLease(reply.getTerm(), sent, cacheLeaseNanos(reply));
     return reply;
+  }
+
+  /**
+   * Has a task run whenever {@link #isLeaseHeld} may have become false, and when a node has joined
+   * or ended. The task must not wait.
+   */
+  public void watch(Runnable task) {
+    watcher = task;
+  }
+
+  private void extendLease(long term, long sentNanos, long leaseNanos) {
+    metadata.cache().extend(term, sentNanos, leaseNanos);
+    if (leaseEnd != null) {
+      leaseEnd.cancel();
+    }
+    Duration left = Duration.ofNanos(metadata.cache().leasedNanos());
+    leaseEnd = environment.schedule(left, () -> watcher.run());
+  }
+
+  private void endLease() {
+    metadata.cache().endLease();
+    watcher.run();
   }
 
   private Sender sender(JoinReply reply) {
@@ -346,11 +387,11 @@ public final class Membership implements AutoCloseable {
   }
 
   /**
-   * Renews the lease at once, so that the service knows the load, and then periodically. Call this
-   * once.
+   * Renews the lease at once, so that the service knows the load and the listener the quotas, and
+   * then periodically. Call this once.
    */
   public void start(Supplier<Load> load, Listener listener) {
-    renew(load, listener);
+    renew(load, listener, Runnable::run);
     renewals.execute(() -> renewUntilEnded(load, listener));
   }
 
@@ -367,7 +408,7 @@ public final class Membership implements AutoCloseable {
 
   private void renewOrLog(Supplier<Load> load, Listener listener) {
     try {
-      renew(load, listener);
+      renew(load, listener, callbacks);
     } catch (FsException e) {
       if (e.errno() == Errno.ENOTCONN && !renewals.isClosed()) {
         giveWay(String.valueOf(e.getMessage()), listener);
@@ -386,12 +427,15 @@ public final class Membership implements AutoCloseable {
   private void giveWay(String reason, Listener listener) {
     LOG.error("No longer a member: {}", reason);
     replaced = true;
-    metadata.cache().endLease();
+    endLease();
     lostLeases.incrementAndGet();
     listener.replaced(reason);
   }
 
-  private void renew(Supplier<Load> supplier, Listener listener) {
+  /**
+   * @param learner tells the listener of the quotas
+   */
+  private void renew(Supplier<Load> supplier, Listener listener, Executor learner) {
     Load load = supplier.get();
     EvictionCalls evictions = metadata.evictions();
     Renew renew =
@@ -414,16 +458,21 @@ public final class Membership implements AutoCloseable {
       return;
     }
     RenewReply renewed = reply.getRenewed();
-    metadata.nodesVersion(renewed.getNodesVersion());
+    if (renewed.getNodesVersion() != nodesVersion) {
+      nodesVersion = renewed.getNodesVersion();
+      metadata.nodesVersion(nodesVersion);
+      watcher.run();
+    }
     evictions.renewed(renewed);
     if (renewed.hasQuotas() || !knowsQuotas) {
-      learn(renewed.getQuotas(), listener);
+      learn(renewed.getQuotas(), listener, learner);
     }
-    if (renewed.getExpired()) {
+    // The service may have carried out a join whose answer has not arrived.
+    if (renewed.getExpired() || lostBeforeJoin != lostLeases.get()) {
       rejoin(listener);
     } else {
       renewedAt = sent;
-      metadata.cache().extend(renewed.getTerm(), sent, cacheLeaseNanos(joined));
+      extendLease(renewed.getTerm(), sent, cacheLeaseNanos(joined));
       metadata.leasedOpens().renewed(renewed);
     }
     if (renewed.getDeadInodesCount() > 0 && dropping.compareAndSet(false, true)) {
@@ -431,13 +480,12 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  /** The first time, this is done when {@link #start} returns. */
-  private void learn(QuotaNotice quotas, Listener listener) {
+  private void learn(QuotaNotice quotas, Listener listener, Executor learner) {
     metadata.delegated().quotas().changed(quotas.getVersion(), Set.copyOf(quotas.getUsersList()));
     if (!learning.compareAndSet(false, true)) {
       return;
     }
-    Runnable task =
+    learner.execute(
         () -> {
           try {
             listener.quotas(quotas.getVersion(), quotas.getLimitsBytes());
@@ -448,12 +496,7 @@ public final class Membership implements AutoCloseable {
           } finally {
             learning.set(false);
           }
-        };
-    if (knowsQuotas) {
-      callbacks.execute(task);
-    } else {
-      task.run();
-    }
+        });
   }
 
   private Duration attempt() {
@@ -474,8 +517,8 @@ public final class Membership implements AutoCloseable {
 
   private void rejoin(Listener listener) {
     LOG.warn("The lease had run out; joining again");
-    lostLeases.incrementAndGet();
-    metadata.delegated().leaseLost();
+    lostLeases.set(lostBeforeJoin + 1);
+    metadata.delegated().onLeaseLost();
     join(joined.getNode(), null);
     lostBeforeJoin = lostLeases.get();
     callbacks.execute(
@@ -491,7 +534,7 @@ public final class Membership implements AutoCloseable {
 
   private void returnDirectories() {
     try {
-      metadata.delegated().rejoined();
+      metadata.delegated().onRejoined();
     } catch (FsException e) {
       LOG.warn("Not all delegated directories are returned yet: {}", e.getMessage());
     }
@@ -525,7 +568,7 @@ public final class Membership implements AutoCloseable {
       if (!environment.await(ended, Duration.ofSeconds(CLOSE_SECONDS))) {
         LOG.warn("A thread of the membership did not end within {} s", CLOSE_SECONDS);
       }
-      metadata.cache().endLease();
+      endLease();
       Request.Builder request = Request.newBuilder();
       request.getMembershipBuilder().setLeave(joined.getNode());
       metadata.calls().tryFor(request, LEAVE_DEADLINE);

@@ -111,7 +111,7 @@ public final class MetadataClient implements Metadata {
   @Override
   public Attributes lookup(InodeId parent, Name name) {
     Attributes found = queries.lookup(parent, name);
-    commands.delegated().found(parent, found.inode());
+    commands.delegated().onFound(parent, found.inode());
     return found;
   }
 
@@ -139,7 +139,7 @@ public final class MetadataClient implements Metadata {
   @Override
   public DirectoryPage list(InodeId directory, long afterCookie) {
     DirectoryPage page = queries.list(directory, afterCookie);
-    page.entries().forEach(entry -> commands.delegated().found(directory, entry.inode()));
+    page.entries().forEach(entry -> commands.delegated().onFound(directory, entry.inode()));
     return page;
   }
 
@@ -497,6 +497,11 @@ public final class MetadataClient implements Metadata {
   }
 
   /** The version of the service's list of nodes. A new version means that the list has changed. */
+  /** Sets who is told that {@link #recentNodes} has changed. The listener must not wait. */
+  public void whenNodesChange(Runnable listener) {
+    known.whenChanged(listener);
+  }
+
   void nodesVersion(long version) {
     known.version(version);
   }

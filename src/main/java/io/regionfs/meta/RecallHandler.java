@@ -82,7 +82,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
         cache.forgetAll();
       }
       if (recall.getDelegatedCount() > 0) {
-        delegated.get().recalled(recall.getDelegatedList(), recall.getForOthers());
+        delegated.get().onRecall(recall.getDelegatedList(), recall.getForOthers());
       }
     } catch (RuntimeException e) {
       responder.reply(Refusal.of(Errno.EIO, "could not forget: " + e));

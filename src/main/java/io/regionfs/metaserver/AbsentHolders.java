@@ -25,26 +25,44 @@ final class AbsentHolders {
   private final Proposals proposals;
   private final Term term;
   private final Duration releaseAfter;
+  private final Duration pause;
+  private final Alarm nextSweep;
 
   /** When the directories of each absent holder are released, by {@link Term#now}. */
   private final Map<Integer, Long> due = new HashMap<>();
 
-  AbsentHolders(Replica replica, Proposals proposals, Term term, Duration releaseAfter) {
+  /**
+   * @param pause before a command that has failed is repeated
+   */
+  AbsentHolders(
+      Replica replica, Proposals proposals, Term term, Duration releaseAfter, Duration pause) {
     this.replica = replica;
     this.proposals = proposals;
     this.term = term;
     this.releaseAfter = releaseAfter;
+    this.pause = pause;
+    this.nextSweep = new Alarm(term, this::sweep);
+    nextSweep.setWithin(pause);
   }
 
-  /** To be called several times within a node's lease. A release that fails is repeated. */
-  void sweep() {
+  /** Called when a command was applied. */
+  void applied(Operation operation) {
+    if (operation.hasExpireNode() || (operation.hasAddNode() && !due.isEmpty())) {
+      nextSweep.setWithin(Duration.ZERO);
+    }
+  }
+
+  private void sweep() {
     List<Integer> absent = replica.read(AbsentHolders::absent);
     due.keySet().retainAll(absent);
     long now = term.now();
     for (int node : absent) {
-      if (now - due.computeIfAbsent(node, unused -> now + releaseAfter.toNanos()) >= 0) {
+      long left = due.computeIfAbsent(node, unused -> now + releaseAfter.toNanos()) - now;
+      boolean allowance = replica.read(names -> names.quotaHolders().hasAllowance(node));
+      nextSweep.setWithin(left <= 0 || allowance ? pause : Duration.ofNanos(left));
+      if (left <= 0) {
         release(node);
-      } else if (replica.<Boolean>read(names -> keepsRoomFromOthers(names, node))) {
+      } else if (allowance && !replica.<Boolean>read(names -> names.awaitsJournalOf(node))) {
         propose(Delegated.newBuilder().setAllowances(HostAllowanceList.getDefaultInstance()), node);
       }
     }
@@ -66,10 +84,6 @@ final class AbsentHolders {
         node,
         releaseAfter.toSeconds());
     propose(Delegated.newBuilder().setAllReturned(true), node);
-  }
-
-  private static boolean keepsRoomFromOthers(Namespace names, int node) {
-    return names.quotaHolders().hasAllowance(node) && !names.awaitsJournalOf(node);
   }
 
   private void propose(Delegated.Builder inPlaceOfNode, int node) {

@@ -29,14 +29,17 @@ final class Alarm {
         timer.cancel();
       }
       dueAt = at;
-      timer = term.schedule(delay, () -> onTimer(at));
+      timer = term.schedule(delay, this::onTimer);
     }
   }
 
-  private void onTimer(long at) {
-    if (timer != null && at == dueAt) { // else it was cancelled too late
-      timer = null;
-      event.run();
-    }
+  /** For the event: how long after its time it runs. */
+  long lateNanos() {
+    return term.now() - dueAt;
+  }
+
+  private void onTimer() {
+    timer = null;
+    event.run();
   }
 }

@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,9 +25,6 @@ final class ClientLeases {
   /** The largest number of sessions in one command. It fits into a message. */
   private static final int MOST_AT_ONCE = 1000;
 
-  /** How often silent clients are looked for, per session lease. */
-  private static final int SWEEPS_PER_LEASE = 20;
-
   private final long leaseNanos;
   private final Replica replica;
   private final Proposals proposals;
@@ -35,7 +33,7 @@ final class ClientLeases {
   /** Times are those of {@link Term#now}. */
   private final Map<Long, Long> heard = new HashMap<>();
 
-  private long lastSweep;
+  private final LeaseAlarm alarm;
 
   /** The time from which the silence of a client counts that has not called in this term. */
   private long start;
@@ -46,37 +44,37 @@ final class ClientLeases {
     this.proposals = proposals;
     this.term = term;
     this.start = term.now();
-    this.lastSweep = start;
+    this.alarm = new LeaseAlarm(term, lease, this::sweep);
+    alarm.watch(start);
   }
 
   /** Called for each call of the client. */
   void heard(long client) {
-    if (client != 0) {
-      heard.put(client, term.now());
+    long now = term.now();
+    if (client != 0 && heard.put(client, now) == null) {
+      alarm.watch(now);
     }
   }
 
   /** Ends the sessions of clients that have been silent for longer than the lease. */
   @SuppressWarnings("FutureReturnValueIgnored") // a later sweep repeats a failed command
-  void sweep() {
+  private void sweep() {
     long now = term.now();
-    long passed = now - lastSweep;
-    if (passed < leaseNanos / SWEEPS_PER_LEASE) {
-      return;
-    }
-    lastSweep = now;
-    if (passed > leaseNanos / 2) {
-      // This process was stopped: calls may have arrived that it has not read yet.
+    if (alarm.wasStopped()) {
       start = now;
       heard.clear();
-      return;
     }
+    List<Long> clients = replica.read(Namespace::clients);
     List<Long> silent =
-        replica.<List<Long>>read(Namespace::clients).stream()
+        clients.stream()
             .filter(client -> now - heard.getOrDefault(client, start) > leaseNanos)
             .limit(MOST_AT_ONCE)
             .toList();
     heard.values().removeIf(last -> now - last > leaseNanos);
+    Stream.concat(clients.stream(), heard.keySet().stream())
+        .mapToLong(client -> heard.getOrDefault(client, start))
+        .min()
+        .ifPresent(alarm::watch);
     if (!silent.isEmpty()) {
       end(silent).whenComplete((reply, failure) -> report(silent, failure));
     }

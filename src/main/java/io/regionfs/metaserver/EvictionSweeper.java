@@ -27,14 +27,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the {@link EvictionSweep}s of one term, and removes the files that have expired or are lost.
- *
- * <pre>
- * resting  → walking    a sweep was asked for, or a pause is over while a directory evicts
- * walking  → removing   it has seen all files, a few in each event
- * removing → resting    the files are gone, or a command has failed
- * </pre>
+ * A sweep walks through all files, a few in each event. While a directory evicts, sweeps repeat.
  */
-final class EvictionSweeper {
+final class EvictionSweeper implements Passes.Work {
   private static final Logger LOG = LoggerFactory.getLogger(EvictionSweeper.class);
   private static final long LONGEST_PAUSE_MILLIS = 10_000;
 
@@ -56,7 +51,7 @@ final class EvictionSweeper {
   private final Evictor evictor;
   private final DelegationRecalls delegations;
   private final LongSupplier clock;
-  private final Alarm nextSweep;
+  private final Passes sweeps;
 
   /** Living hosts that lack the bytes of a file. A report ends with the version of the layout. */
   private final Map<Long, Missing> missing = new HashMap<>();
@@ -67,14 +62,8 @@ final class EvictionSweeper {
   /** Files that were removed with their host, and that may still be open. */
   private final Set<Long> vanished = new HashSet<>();
 
-  /** Sweeps that were asked for, and recalls of directories, that have not ended. */
-  private int unfinished;
-
-  /** Completes after the sweep that was asked for and has not begun. */
-  private @Nullable CompletableFuture<Void> asked;
-
-  private boolean sweeping;
-  private long notBefore;
+  /** Recalls of directories that have not ended. */
+  private int recalls;
 
   /** How long the steps of the last walk have taken. */
   private long walkNanos;
@@ -94,8 +83,7 @@ final class EvictionSweeper {
       DelegationRecalls delegations,
       LongSupplier clock) {
     this.term = term;
-    this.nextSweep = new Alarm(term, this::beginSweep);
-    this.notBefore = term.now();
+    this.sweeps = new Passes(term, this);
     this.replica = replica;
     this.index = index;
     this.evictor = evictor;
@@ -106,39 +94,24 @@ final class EvictionSweeper {
   /** Asks for a sweep. The result completes when the sweep has ended. */
   @CanIgnoreReturnValue
   CompletableFuture<Void> soon() {
-    if (asked == null) {
-      asked = new CompletableFuture<>();
-      unfinished++;
-      nextSweep.setWithin(Duration.ofNanos(notBefore - term.now()));
-    }
-    return asked;
+    return sweeps.soon();
   }
 
   /** Whether the index is about to get further files. */
   boolean isBehind() {
-    return unfinished > 0;
+    return sweeps.isAskedFor() || recalls > 0;
   }
 
-  private void beginSweep() {
-    if (sweeping) {
-      return;
-    }
-    sweeping = true;
+  @Override
+  public CompletableFuture<Void> beginPass(boolean asked) {
     walkNanos = 0;
     pauseMillis = LONGEST_PAUSE_MILLIS;
-    CompletableFuture<Void> askedFor = asked;
-    asked = null;
-    var unused =
-        Term.attempt(this::sweep).whenComplete((done, failure) -> endSweep(askedFor, failure));
-  }
-
-  private CompletableFuture<Void> sweep() {
     EvictionSweep sweep =
         replica.read(names -> new EvictionSweep(names, index, clock.getAsLong(), this::isLost));
     return term.repeat(() -> step(sweep))
         .thenCompose(
             walked -> {
-              notBefore = term.now() + BUSY_FACTOR * walkNanos;
+              sweeps.restFor(BUSY_FACTOR * walkNanos);
               long ttl = Math.min(pauseMillis / MILLIS_PER_TTL_SECOND, sweep.shortestTtlSeconds());
               pauseMillis =
                   Math.max(
@@ -182,30 +155,22 @@ final class EvictionSweeper {
     return replica.read(names -> names.isGone(file));
   }
 
-  private void endSweep(@Nullable CompletableFuture<Void> askedFor, @Nullable Throwable failure) {
-    sweeping = false;
+  @Override
+  public @Nullable Duration endPass(@Nullable Throwable failure) {
     if (failure != null) {
       LOG.warn("Expired and lost files are removed later: {}", Proposals.cause(failure).toString());
     }
-    if (asked != null) {
-      nextSweep.setWithin(Duration.ofNanos(notBefore - term.now()));
-    } else if (replica.<Boolean>read(EvictionIndex::isNeeded)) {
-      nextSweep.setWithin(Duration.ofMillis(pauseMillis));
-    }
-    if (askedFor != null) {
-      unfinished--;
-      askedFor.complete(null);
-    }
+    return replica.<Boolean>read(EvictionIndex::isNeeded) ? Duration.ofMillis(pauseMillis) : null;
   }
 
   /** If their holder is away, the next sweep asks again. */
   private void recall(List<Long> directories) {
     if (!directories.isEmpty()) {
-      unfinished++;
+      recalls++;
       var unused =
           delegations
               .afterReturn(0, directories, () -> soon().thenApply(swept -> FixedReplies.DONE))
-              .whenComplete((reply, failure) -> unfinished--);
+              .whenComplete((reply, failure) -> recalls--);
     }
   }
 

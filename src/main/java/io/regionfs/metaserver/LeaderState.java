@@ -16,7 +16,6 @@ import io.regionfs.proto.RecentOpen;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.RequestAllowance;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -27,11 +26,11 @@ import org.jspecify.annotations.Nullable;
  * events of its {@link Term} touch it.
  */
 final class LeaderState {
-  /** How often expired leases are looked for, per duration of a lease. */
-  private static final int SWEEPS_PER_LEASE = 10;
+  /** How often a command of the service that has failed is repeated, per duration of a lease. */
+  private static final int ATTEMPTS_PER_LEASE = 10;
 
   private final Term term;
-  private final Duration sweepPause;
+
   private final Admission admission;
   private final Proposals proposals;
   private final NodeMembership members;
@@ -60,14 +59,20 @@ final class LeaderState {
     NodeCalls nodes = connections == null ? null : new NodeCalls(term, replica, connections);
     this.term = term;
     this.replica = replica;
-    this.sweepPause = options.lease().dividedBy(SWEEPS_PER_LEASE);
+
     this.admission = new Admission(log, heap, replica);
     this.proposals = new Proposals(log, term, replica, admission, metrics);
     this.acquisitions = new AcquisitionPolicy(replica, term::now, options.sharedPause());
     this.delegations =
         new DelegationRecalls(term, replica, this::recallDirectories, acquisitions::returned);
     this.allowances = new AllowanceRecalls(term, replica, nodes);
-    this.absent = new AbsentHolders(replica, proposals, term, options.releaseAfter());
+    this.absent =
+        new AbsentHolders(
+            replica,
+            proposals,
+            term,
+            options.releaseAfter(),
+            options.lease().dividedBy(ATTEMPTS_PER_LEASE));
     this.opens = new ProxyOpens(term, replica, proposals);
     this.caches =
         new CacheLeases(
@@ -76,7 +81,7 @@ final class LeaderState {
         nodes == null
             ? null
             : new OrphanReconciler(term, replica, proposals, nodes, caches::isBeingOpened);
-    Leases leases = new Leases(options.lease(), term);
+    Leases leases = new Leases(options.lease(), term, node -> members().expireSilent(node));
     this.members =
         new NodeMembership(
             options,
@@ -94,7 +99,6 @@ final class LeaderState {
     this.clients = new ClientLeases(options.sessionLease(), replica, proposals, term);
     lookForUnsettled();
     evictions.start();
-    term.schedule(sweepPause, this::sweep);
   }
 
   private void recallDirectories(int holder, List<Long> directories, boolean forOthers) {
@@ -138,6 +142,9 @@ final class LeaderState {
   void heard(Request request) {
     clients.heard(request.getClientId());
     acquisitions.used(request);
+    if (request.getMembership().hasRenew()) {
+      recallDirectoriesIfShort();
+    }
   }
 
   /** Carries out a client's command. */
@@ -346,6 +353,7 @@ final class LeaderState {
     }
     caches.changed(command, reply, changes);
     opens.applied(command, reply);
+    absent.applied(command.getOperation());
     evictions.applied(command, reply, changes);
     for (FileLock granted : changes.granted()) {
       caches.tell(granted.getNode(), outbox -> outbox.tellOfLock(granted));
@@ -370,15 +378,5 @@ final class LeaderState {
     if (admission.isShort()) {
       delegations.recallAll();
     }
-  }
-
-  /** Ends memberships and sessions whose lease has expired, and delegations of lost nodes. */
-  private void sweep() {
-    term.schedule(sweepPause, this::sweep);
-    members.expireSilent();
-    clients.sweep();
-    absent.sweep();
-    caches.tick();
-    recallDirectoriesIfShort();
   }
 }

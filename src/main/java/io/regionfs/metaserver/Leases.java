@@ -6,6 +6,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +17,8 @@ final class Leases {
   private final Duration length;
   private final Term term;
   private final Map<Integer, Lease> byNode = new HashMap<>();
-  private long lastSweep;
+  private final LeaseAlarm alarm;
+  private final IntConsumer expired;
 
   /**
    * Times are those of {@link Term#now}.
@@ -25,10 +27,14 @@ final class Leases {
    */
   private record Lease(long start, Renew load, @Nullable Long renewed) {}
 
-  Leases(Duration length, Term term) {
+  /**
+   * @param expired is told of each node whose lease has ended by time
+   */
+  Leases(Duration length, Term term, IntConsumer expired) {
     this.length = length;
     this.term = term;
-    this.lastSweep = term.now();
+    this.expired = expired;
+    this.alarm = new LeaseAlarm(term, length, this::sweep);
   }
 
   Duration length() {
@@ -39,6 +45,7 @@ final class Leases {
     Lease known = byNode.get(node);
     Renew load = known == null ? Renew.getDefaultInstance() : known.load;
     byNode.put(node, new Lease(term.now(), load, null));
+    alarm.watch(term.now());
   }
 
   /** False if the node has no lease. */
@@ -76,25 +83,19 @@ final class Leases {
     return byNode.values().stream().map(Lease::load).toList();
   }
 
-  /**
-   * Removes the expired leases and returns their nodes. If this process was stopped for a while,
-   * renewals may have arrived that it has not read yet, so every lease starts again.
-   */
-  List<Integer> sweep() {
+  private void sweep() {
     long now = term.now();
-    boolean slept = now - lastSweep > length.toNanos() / 2;
-    lastSweep = now;
-    if (slept) {
+    if (alarm.wasStopped()) {
       byNode.replaceAll((node, lease) -> new Lease(now, lease.load, lease.renewed));
-      return List.of();
     }
-    List<Integer> expired =
+    List<Integer> over =
         byNode.entrySet().stream()
             .filter(lease -> now - lease.getValue().start > length.toNanos())
             .map(Map.Entry::getKey)
             .sorted()
             .toList();
-    expired.forEach(byNode::remove);
-    return expired;
+    over.forEach(byNode::remove);
+    byNode.values().stream().mapToLong(Lease::start).min().ifPresent(alarm::watch);
+    over.forEach(expired::accept);
   }
 }

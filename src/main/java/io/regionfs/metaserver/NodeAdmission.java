@@ -5,7 +5,7 @@ import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
-import io.regionfs.proto.Origin;
+import io.regionfs.proto.ProcessSite;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Sender;
 import java.time.Duration;
@@ -70,14 +70,14 @@ final class NodeAdmission {
       return propose.apply(joining);
     }
     AddNode replacing = joining.toBuilder().setReplaces(holder.identity.getIncarnation()).build();
-    Origin origin = joining.getOrigin();
-    if (!joining.hasOrigin() || origin.getLock() == holder.identity.getOrigin().getLock()) {
+    ProcessSite site = joining.getSite();
+    if (!joining.hasSite() || site.getLock() == holder.identity.getSite().getLock()) {
       return replace(holder, replacing, propose);
     }
     if (hasRenewedWithin(holder, waited.minus(cacheLease.dividedBy(2)))) {
       return refusal(Errno.EPERM, running(holder.identity));
     }
-    boolean copy = isCopyWithoutMemory(origin, holder.identity);
+    boolean copy = isCopyWithoutMemory(site, holder.identity);
     if (!copy && !holder.living) {
       return propose.apply(joining);
     }
@@ -141,10 +141,10 @@ final class NodeAdmission {
         });
   }
 
-  private static boolean isCopyWithoutMemory(Origin origin, AddNode earlier) {
-    return earlier.hasOrigin()
-        && origin.getDirectory() != earlier.getOrigin().getDirectory()
-        && !origin.getHasMemory();
+  private static boolean isCopyWithoutMemory(ProcessSite site, AddNode earlier) {
+    return earlier.hasSite()
+        && site.getDirectory() != earlier.getSite().getDirectory()
+        && !site.getHasMemory();
   }
 
   private boolean hasRenewedWithin(Holder holder, Duration time) {

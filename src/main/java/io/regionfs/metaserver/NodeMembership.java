@@ -218,13 +218,10 @@ final class NodeMembership {
     return expire(node);
   }
 
-  /** Ends the memberships of nodes whose lease has expired. */
-  @SuppressWarnings("FutureReturnValueIgnored") // reportFailure handles the result
-  void expireSilent() {
-    for (int node : leases.sweep()) {
-      LOG.warn("Node {} was silent for {}: its opens end", node, leases.length());
-      expire(node).whenComplete((reply, failure) -> reportFailure(node, failure));
-    }
+  /** Ends the membership of a node whose lease has expired. */
+  void expireSilent(int node) {
+    LOG.warn("Node {} was silent for {}: its opens end", node, leases.length());
+    var unused = expire(node).whenComplete((reply, failure) -> reportFailure(node, failure));
   }
 
   private void reportFailure(int node, @Nullable Throwable failure) {

@@ -37,14 +37,8 @@ import org.slf4j.LoggerFactory;
  * leased.
  *
  * <p>The answer is proposed only if nobody has opened the file since before the home was asked.
- *
- * <pre>
- * resting → passing   it is asked to look, or a pause is over
- * passing → passing   the pass has ended, and it was asked to look meanwhile
- * passing → resting   otherwise; for a pause that grows, if a member could not tell
- * </pre>
  */
-final class OrphanReconciler {
+final class OrphanReconciler implements Passes.Work {
   private static final Logger LOG = LoggerFactory.getLogger(OrphanReconciler.class);
   private static final Duration ATTEMPT = Duration.ofSeconds(1);
 
@@ -61,7 +55,7 @@ final class OrphanReconciler {
   private final Proposals proposals;
   private final NodeCalls nodes;
   private final LongPredicate opening;
-  private final Alarm nextPass;
+  private final Passes passes;
 
   /** Files that are to be settled when their holder has returned them. */
   private final Set<Long> delegated = new HashSet<>();
@@ -74,8 +68,7 @@ final class OrphanReconciler {
 
   private int settled;
   private long nextInode;
-  private boolean passing;
-  private boolean asked;
+
   private long pauseMillis = FIRST_PAUSE_MILLIS;
 
   /** The inode that is being settled; 0 if a node has opened it since. */
@@ -91,13 +84,12 @@ final class OrphanReconciler {
     this.proposals = proposals;
     this.nodes = nodes;
     this.opening = opening;
-    this.nextPass = new Alarm(term, this::beginPass);
+    this.passes = new Passes(term, this);
   }
 
   /** Has a pass begin soon. */
   void look() {
-    asked = true;
-    nextPass.setWithin(Duration.ZERO);
+    passes.soon();
   }
 
   /** Called when a command was applied. */
@@ -116,20 +108,16 @@ final class OrphanReconciler {
     return replica.read(names -> names.inodes().delegations().isDelegated(file));
   }
 
-  private void beginPass() {
-    if (passing) {
-      return;
-    }
+  @Override
+  public CompletableFuture<Void> beginPass(boolean asked) {
     pauseMillis = asked ? FIRST_PAUSE_MILLIS : Math.min(pauseMillis * 3 / 2, LONGEST_PAUSE_MILLIS);
-    passing = true;
-    asked = false;
+
     silent.clear();
     metPassthrough = false;
     settled = 0;
     nextInode = 1;
     long last = replica.read(Namespace::lastInode);
-    var unused =
-        term.repeat(() -> settleSlice(last)).whenComplete((done, failure) -> endPass(failure));
+    return term.repeat(() -> settleSlice(last));
   }
 
   /** Yields whether inodes are left. */
@@ -144,19 +132,17 @@ final class OrphanReconciler {
                     : term.pause(Duration.ZERO).thenApply(over -> true));
   }
 
-  private void endPass(@Nullable Throwable failure) {
-    passing = false;
+  @Override
+  public @Nullable Duration endPass(@Nullable Throwable failure) {
     if (failure != null) {
       LOG.error("Could not settle files whose writers are gone", failure);
     }
     if (settled > 0) {
       LOG.info("{} files whose writers are gone were settled", settled);
     }
-    if (asked) {
-      nextPass.setWithin(Duration.ZERO);
-    } else if (metPassthrough || replica.read(n -> silent.stream().anyMatch(n.nodes()::isLiving))) {
-      nextPass.setWithin(Duration.ofMillis(pauseMillis));
-    }
+    boolean again =
+        metPassthrough || replica.read(n -> silent.stream().anyMatch(n.nodes()::isLiving));
+    return again ? Duration.ofMillis(pauseMillis) : null;
   }
 
   private CompletableFuture<Void> settle(Unsettled file) {

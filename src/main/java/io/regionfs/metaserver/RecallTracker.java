@@ -321,9 +321,10 @@ final class RecallTracker {
     complete(release(holder.answered(now)));
   }
 
-  /** Whether {@link #tick} is needed soon. Otherwise it only frees memory. */
+  /** Whether a later {@link #tick} has something to do. */
   boolean waitsForTime() {
-    return pendingChanges > 0 || grants.isNearlyFull();
+    boolean hasEndedHolders = byNumber.size() > byNode.size();
+    return pendingChanges > 0 || grants.isNearlyFull() || hasEndedHolders || !cooling.isEmpty();
   }
 
   /** Stops waiting for caches whose lease has expired. */

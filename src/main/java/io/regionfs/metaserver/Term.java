@@ -5,6 +5,9 @@ import io.regionfs.threads.EventLoop;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
@@ -22,6 +25,10 @@ final class Term implements Executor {
   private final long number;
   private final EventLoop loop;
   private final Environment environment;
+
+  /** A timer keeps all the term's state in memory until it is due. */
+  private final Map<Runnable, Environment.Timer> timers = new LinkedHashMap<>();
+
   private boolean ended;
 
   Term(long number, EventLoop loop, Environment environment) {
@@ -58,8 +65,19 @@ final class Term implements Executor {
         });
   }
 
+  /** An event that is cancelled before it has begun does not run. */
   Environment.Timer schedule(Duration delay, Runnable event) {
-    return environment.schedule(delay, () -> execute(event));
+    Runnable due =
+        new Runnable() {
+          @Override
+          public void run() {
+            if (timers.remove(this) != null) {
+              event.run();
+            }
+          }
+        };
+    timers.put(due, environment.schedule(delay, () -> execute(due)));
+    return () -> Optional.ofNullable(timers.remove(due)).ifPresent(Environment.Timer::cancel);
   }
 
   /** Without a delay, it moves long work off the threads that bring calls and commits. */
@@ -123,5 +141,7 @@ final class Term implements Executor {
 
   void end() {
     ended = true;
+    timers.values().forEach(Environment.Timer::cancel);
+    timers.clear();
   }
 }

@@ -2,7 +2,8 @@ package io.regionfs.model;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.BitSet;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.Random;
+import java.util.random.RandomGenerator;
 
 /**
  * Gives out the ids of a node's appends. Each append in progress has a <em>lane</em> of its own, so
@@ -28,25 +29,28 @@ public final class AppendIds {
 
   /** Begins at random, because a home may know the last id of an earlier process. */
   @GuardedBy("this")
-  private long counter = ThreadLocalRandom.current().nextLong();
+  private long counter;
 
   @GuardedBy("this")
   private long node;
 
+  private final RandomGenerator random;
   private final int firstLane;
 
-  private AppendIds(int firstLane) {
+  private AppendIds(RandomGenerator random, int firstLane) {
+    this.random = random;
+    this.counter = random.nextLong();
     this.firstLane = firstLane;
   }
 
   /** For the kernel's requests, which the next process of the node may have to repeat. */
   public static AppendIds ofMount() {
-    return new AppendIds(0);
+    return new AppendIds(new Random(), 0);
   }
 
   /** For all other appends of a process. */
-  public static AppendIds ofProcess() {
-    return new AppendIds(LANES / 2);
+  public static AppendIds ofProcess(RandomGenerator random) {
+    return new AppendIds(random, LANES / 2);
   }
 
   /** The ids name this node from now on. */
@@ -62,7 +66,7 @@ public final class AppendIds {
   public synchronized long take() {
     int lane = lanes.nextClearBit(firstLane);
     if (lane >= firstLane + LANES / 2) {
-      return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE); // never has the mark
+      return random.nextLong(1, Long.MAX_VALUE); // never has the mark
     }
     lanes.set(lane);
     long high = ((MARK << NODE_BITS | node) << LANE_BITS) | low(lane, LANE_BITS);

@@ -17,6 +17,7 @@ import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.OriginRecord;
+import io.regionfs.threads.Environment;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -141,10 +142,10 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
    * Removes all files, and makes the top an ordinary directory. Returns false if the time was over
    * before that; another call goes on.
    */
-  public boolean remove(Duration time) {
-    long deadline = System.nanoTime() + time.toNanos();
+  public boolean remove(Environment environment, Duration time) {
+    long deadline = environment.nanos() + time.toNanos();
     update(record().toBuilder().setRemoving(true).build());
-    if (!empty(top, removed -> System.nanoTime() - deadline < 0)) {
+    if (!empty(top, removed -> environment.nanos() - deadline < 0)) {
       return false;
     }
     var unused = metadata.changeCache(change(top).setEnd(true));

@@ -24,19 +24,19 @@ final class Destination implements ReadSink, AutoCloseable {
 
   @Override
   public synchronized void accept(long source, int length) {
-    if (takes(length)) {
+    if (claim(length)) {
       Memory.copy(source, address, length);
     }
   }
 
   synchronized void accept(byte[] source) {
-    if (takes(source.length)) {
+    if (claim(source.length)) {
       Memory.put(address, source, 0, source.length);
     }
   }
 
   @GuardedBy("this")
-  private boolean takes(int length) {
+  private boolean claim(int length) {
     if (!open) {
       return false;
     }

@@ -11,13 +11,14 @@ import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
 import io.regionfs.proto.Reply;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -40,14 +41,16 @@ final class LocalOrigin implements AutoCloseable {
   /** For so long, an origin that was found counts as mounted. Each file is checked besides. */
   private static final long CHECKED_NANOS = Duration.ofSeconds(5).toNanos();
 
+  private final Environment environment;
   private final CacheTree tree;
   private final OriginIdentity identity;
   private final Samples samples;
-  private final ThreadPoolExecutor calls = DaemonThreads.pool(THREADS, "origin-read");
-  private final ThreadPoolExecutor imports = DaemonThreads.pool(THREADS, "origin-import");
+  private final Workers calls;
+  private final Workers imports;
+  private final AtomicInteger unanswered = new AtomicInteger();
   private final Set<InodeId> takenOver = ConcurrentHashMap.newKeySet();
   private final LongAdder loadedBytes = new LongAdder();
-  private volatile long checkedUntil = System.nanoTime();
+  private volatile long checkedUntil;
   private volatile Filesystems filesystems = new Filesystems();
 
   @GuardedBy("this")
@@ -56,7 +59,11 @@ final class LocalOrigin implements AutoCloseable {
   /**
    * @param tree with the client for changes
    */
-  LocalOrigin(CacheTree tree, OriginIdentity identity, Samples samples) {
+  LocalOrigin(Environment environment, CacheTree tree, OriginIdentity identity, Samples samples) {
+    this.environment = environment;
+    this.calls = new Workers(environment, "origin-read", THREADS);
+    this.imports = new Workers(environment, "origin-import", THREADS);
+    this.checkedUntil = environment.nanos();
     this.samples = samples;
     this.tree = tree;
     this.identity = identity;
@@ -64,9 +71,12 @@ final class LocalOrigin implements AutoCloseable {
 
   /** Runs a task that may block on the origin. */
   CompletableFuture<Reply> submit(Supplier<Reply> task) {
-    return calls.getQueue().size() < MOST_WAITING
-        ? CompletableFuture.supplyAsync(task, calls)
-        : CompletableFuture.failedFuture(new FsException(Errno.EAGAIN, "it does not answer"));
+    if (unanswered.get() >= THREADS + MOST_WAITING) {
+      return CompletableFuture.failedFuture(new FsException(Errno.EAGAIN, "it does not answer"));
+    }
+    CompletableFuture<Reply> reply = CompletableFuture.supplyAsync(task, calls);
+    unanswered.incrementAndGet();
+    return reply.whenComplete((done, failure) -> unanswered.decrementAndGet());
   }
 
   long loadedBytes() {
@@ -78,16 +88,16 @@ final class LocalOrigin implements AutoCloseable {
     try {
       identity.check(cache);
       filesystems = new Filesystems();
-      checkedUntil = System.nanoTime() + CHECKED_NANOS;
+      checkedUntil = environment.nanos() + CHECKED_NANOS;
     } catch (IOException e) {
-      checkedUntil = System.nanoTime();
+      checkedUntil = environment.nanos();
       throw new FsException(Errno.ENXIO, String.valueOf(e.getMessage()), e);
     }
   }
 
   /** ESTALE if the origin has another version, EACCES if the user may not read it, ENXIO. */
   void read(CacheRecord cache, Attributes file, String path, OriginRead range, ReadSink sink) {
-    if (System.nanoTime() - checkedUntil >= 0) {
+    if (environment.nanos() - checkedUntil >= 0) {
       check(cache);
     }
     OriginDirectory origin = new OriginDirectory(cache, filesystems);
@@ -116,7 +126,7 @@ final class LocalOrigin implements AutoCloseable {
       calls.execute(
           () -> {
             try {
-              new TreeImport(tree, cache, imports).takeOver(file, path);
+              new TreeImport(environment, tree, cache, imports).takeOver(file, path);
             } catch (IOException | InterruptedException | FsException e) {
               LOG.debug("The new version of inode {} was not taken over: {}", file, e.toString());
             } finally {
@@ -129,7 +139,7 @@ final class LocalOrigin implements AutoCloseable {
   /** Begins an import unless one is running. */
   synchronized CacheImport beginImport(CacheRecord cache) {
     if (lastImport == null || lastImport.state().getFinished()) {
-      lastImport = new TreeImport(tree, cache, imports);
+      lastImport = new TreeImport(environment, tree, cache, imports);
       lastImport.start();
     }
     return lastImport.state();
@@ -145,7 +155,7 @@ final class LocalOrigin implements AutoCloseable {
   /** Does not wait for threads that the origin blocks. */
   @Override
   public void close() {
-    calls.shutdownNow();
-    imports.shutdownNow();
+    calls.close();
+    imports.close();
   }
 }

@@ -20,19 +20,16 @@ import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -59,7 +56,7 @@ public final class OriginClient implements Origins, AutoCloseable {
   private static final Duration LONGEST_ATTEMPT = Duration.ofMinutes(5);
   private static final Duration COMMAND = Duration.ofSeconds(15);
   private static final Duration QUESTION = Duration.ofSeconds(4);
-  private static final long PAUSE_MILLIS = 200;
+  private static final Duration PAUSE = Duration.ofMillis(200);
   private static final Reply NO_ANSWER = Refusal.of(Errno.EAGAIN, "no answer");
 
   /** Stands for a cache in the key of the connections whose calls do not wait for an origin. */
@@ -68,6 +65,7 @@ public final class OriginClient implements Origins, AutoCloseable {
   /** For so long after a failure, a host is asked last, and the log is not told again. */
   private static final long REMEMBERED_NANOS = Duration.ofSeconds(10).toNanos();
 
+  private final Environment environment;
   private final MetadataClient metadata;
   private final RpcTransport transport;
   private final @Nullable Duration timeout;
@@ -100,10 +98,12 @@ public final class OriginClient implements Origins, AutoCloseable {
    * @param program whether this process has no mount, so that nodes cache the files for it
    */
   public OriginClient(
+      Environment environment,
       MetadataClient metadata,
       RpcTransport transport,
       @Nullable Duration timeout,
       boolean program) {
+    this.environment = environment;
     this.program = program;
     this.metadata = metadata;
     this.transport = transport;
@@ -113,10 +113,10 @@ public final class OriginClient implements Origins, AutoCloseable {
   /** This process is a node, whose service is called without the network. */
   public void connect(NodeId self, OriginService service) {
     own = new Own(self, service);
-    service.samples().askBy(this::isFirstSampleAt);
+    service.samples().askBy(this::offerSampleAt);
   }
 
-  private boolean isFirstSampleAt(NodeId host, InodeId file, long sample) {
+  private boolean offerSampleAt(NodeId host, InodeId file, long sample) {
     OriginCall.Builder call = OriginCall.newBuilder().setInode(file.value()).setSample(sample);
     return metadata.recentNodes().stream()
         .filter(node -> node.id().equals(host) && node.isLender() && serviceOf(host) == null)
@@ -235,12 +235,12 @@ public final class OriginClient implements Origins, AutoCloseable {
   }
 
   private Answer askAny(InodeId top, InodeId subject, Call call, @Nullable Duration limit) {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     for (Duration attempt = FIRST_ATTEMPT; true; attempt = doubled(attempt)) {
       List<String> reasons = new ArrayList<>();
       boolean mayAnswer = false;
       for (ClusterNode host : hostsFor(top, subject)) {
-        Duration left = limit == null ? attempt : limit.minusNanos(System.nanoTime() - start);
+        Duration left = limit == null ? attempt : limit.minusNanos(environment.nanos() - start);
         if (left.isNegative() || left.isZero()) {
           mayAnswer = true;
           break;
@@ -254,7 +254,7 @@ public final class OriginClient implements Origins, AutoCloseable {
         if (!silent && errno != Errno.ENXIO) {
           throw warned(top, new FsException(errno, reply.getDetail()));
         }
-        failedAt.put(new CacheAt(top, host.id()), System.nanoTime());
+        failedAt.put(new CacheAt(top, host.id()), environment.nanos());
         reasons.add(host.name() + ": " + reply.getDetail());
         mayAnswer |= silent;
       }
@@ -265,7 +265,7 @@ public final class OriginClient implements Origins, AutoCloseable {
       }
       FsException late =
           warned(top, new FsException(Errno.ETIMEDOUT, origin + " does not answer" + why));
-      if (limit != null && System.nanoTime() - start >= limit.toNanos()) {
+      if (limit != null && environment.nanos() - start >= limit.toNanos()) {
         throw late;
       }
       pause();
@@ -287,14 +287,14 @@ public final class OriginClient implements Origins, AutoCloseable {
   /** A program gets only the error's number, so the log has to name the origin. */
   private FsException warned(InodeId top, FsException failure) {
     if (!isRecent(warnedAt.get(top))) {
-      warnedAt.put(top, System.nanoTime());
+      warnedAt.put(top, environment.nanos());
       LOG.warn("{}", failure.detail());
     }
     return failure;
   }
 
-  private static boolean isRecent(@Nullable Long time) {
-    return time != null && System.nanoTime() - time < REMEMBERED_NANOS;
+  private boolean isRecent(@Nullable Long time) {
+    return time != null && environment.nanos() - time < REMEMBERED_NANOS;
   }
 
   /**
@@ -304,7 +304,10 @@ public final class OriginClient implements Origins, AutoCloseable {
   private List<ClusterNode> hostsFor(InodeId top, InodeId subject) {
     List<ClusterNode> hosts = new ArrayList<>(metadata.recentNodes());
     hosts.removeIf(host -> !host.isLender());
-    Collections.shuffle(hosts, new Random(new SplittableRandom(subject.value()).nextLong()));
+    long seed = new SplittableRandom(subject.value()).nextLong();
+    hosts.sort(
+        Comparator.comparingLong(
+            host -> new SplittableRandom(seed + host.id().value()).nextLong()));
     List<ClusterNode> ordered = new ArrayList<>();
     List<ClusterNode> failed = new ArrayList<>();
     for (ClusterNode host : hosts) {
@@ -339,11 +342,10 @@ public final class OriginClient implements Origins, AutoCloseable {
     }
   }
 
-  private static Reply await(CompletableFuture<Reply> reply, Duration deadline) {
+  private Reply await(CompletableFuture<Reply> reply, Duration deadline) {
     try {
-      return reply.get(deadline.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (TimeoutException | ExecutionException e) {
-      return NO_ANSWER;
+      boolean unused = environment.await(reply, deadline);
+      return reply.exceptionally(failure -> NO_ANSWER).getNow(NO_ANSWER);
     } catch (InterruptedException e) {
       throw interrupted(e);
     }
@@ -351,24 +353,21 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   @SuppressWarnings("MustBeClosedChecker") // closed when the address changes, or by close()
   private RpcClient clientOf(ClusterNode host, InodeId cache) {
-    return peers.compute(
-            new CacheAt(cache, host.id()),
-            (key, known) -> {
-              if (known != null && known.address.equals(host.rpc())) {
-                return known;
-              }
-              if (known != null) {
-                known.client.close();
-              }
-              return new Peer(
-                  host.rpc(), transport.clientOf(host.id(), host.rpc(), host.readOnly()));
-            })
+    CacheAt key = new CacheAt(cache, host.id());
+    Peer known = peers.get(key);
+    if (known != null && !known.address.equals(host.rpc()) && peers.remove(key, known)) {
+      known.client.close();
+    }
+    return peers.computeIfAbsent(
+            key,
+            absent ->
+                new Peer(host.rpc(), transport.clientOf(host.id(), host.rpc(), host.readOnly())))
         .client;
   }
 
-  private static void pause() {
+  private void pause() {
     try {
-      Thread.sleep(PAUSE_MILLIS);
+      environment.sleep(PAUSE);
     } catch (InterruptedException e) {
       throw interrupted(e);
     }

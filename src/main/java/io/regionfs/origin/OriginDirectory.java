@@ -197,7 +197,7 @@ final class OriginDirectory {
       DescriptorUse<Boolean> reading = file -> read.from(file, filesystems, sampled);
       boolean same =
           in(parentOf(path), directory -> use(open(directory, nameOf(path)), reading))
-              && read.sample().stream().allMatch(samples::matches);
+              && read.sample().stream().allMatch(samples::offer);
       if (same) {
         sink.accept(read.bytes(), range.getLength());
       }

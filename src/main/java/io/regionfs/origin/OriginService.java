@@ -23,7 +23,9 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -31,13 +33,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -55,7 +51,9 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   private static final int LOOKUP_THREADS = 8;
   private static final Duration PROBE = Duration.ofSeconds(2);
   private static final Duration ADDING = Duration.ofSeconds(15);
+  private static final Reply NO_ANSWER = Refusal.of(Errno.EAGAIN, "it does not answer");
 
+  private final Environment environment;
   private final NodeId self;
   private final MetadataClient cached;
   private final MetadataClient changes;
@@ -66,12 +64,10 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   private final Map<InodeId, LocalOrigin> origins = new ConcurrentHashMap<>();
 
   /** These threads wait for the metadata service, but never for an origin. */
-  private final ExecutorService lookups =
-      Executors.newFixedThreadPool(LOOKUP_THREADS, DaemonThreads.numbered("origin-call"));
+  private final Workers lookups;
 
-  /** As many as threads of programs wait. */
-  private final ExecutorService forPrograms =
-      Executors.newCachedThreadPool(DaemonThreads.numbered("origin-program"));
+  /** As many as threads of programs and commands wait. */
+  private final Workers forPrograms;
 
   /**
    * @param cached the node's own client
@@ -81,12 +77,16 @@ public final class OriginService implements RpcHandler, AutoCloseable {
    * @param replicas reads through the cached replicas of the cluster
    */
   public OriginService(
+      Environment environment,
       NodeId self,
       MetadataClient cached,
       MetadataClient changes,
       long nodeKey,
       Function<InodeId, CacheCounts> counts,
       BiFunction<Attributes, OriginRead, ByteString> replicas) {
+    this.environment = environment;
+    this.lookups = new Workers(environment, "origin-call", LOOKUP_THREADS);
+    this.forPrograms = new Workers(environment, "origin-program", Integer.MAX_VALUE);
     this.replicas = replicas;
     this.self = self;
     this.cached = cached;
@@ -110,18 +110,26 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     cache.getReaderBuilder().setUid(reader.uid()).setGid(reader.gid()).setComplete(true);
     cache.getReaderBuilder().addAllGroups(reader.groups());
     cache.setGuarded(guarded).setLimit(limitOf(directory));
-    FutureTask<OriginMount> mount = new FutureTask<>(() -> identity.of(cache.build()));
-    DaemonThreads.start(mount, "origin-add");
+    CompletableFuture<OriginMount> mount =
+        CompletableFuture.supplyAsync(() -> mountOf(cache.build()), forPrograms);
     try {
-      OriginMount found = mount.get(ADDING.toMillis(), TimeUnit.MILLISECONDS);
-      new CacheTree(changes, directory).begin(cache.setMount(found).build());
-    } catch (ExecutionException e) {
+      if (!environment.await(mount, ADDING)) {
+        throw new FsException(Errno.ETIMEDOUT, origin + " does not answer");
+      }
+      new CacheTree(changes, directory).begin(cache.setMount(mount.getNow(null)).build());
+    } catch (CompletionException e) {
       Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
       throw new FsException(Errno.ENXIO, origin + ": " + cause.getMessage(), cause);
-    } catch (TimeoutException e) {
-      throw new FsException(Errno.ETIMEDOUT, origin + " does not answer", e);
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "the node is being unmounted", e);
+    }
+  }
+
+  private OriginMount mountOf(CacheRecord cache) {
+    try {
+      return identity.of(cache);
+    } catch (IOException e) {
+      throw new CompletionException(e);
     }
   }
 
@@ -163,8 +171,8 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     if (cause instanceof FsException refused) {
       return Refusal.of(refused.errno(), refused.detail());
     }
-    if (cause instanceof TimeoutException || cause instanceof RejectedExecutionException) {
-      return Refusal.of(Errno.EAGAIN, "it does not answer");
+    if (cause instanceof RejectedExecutionException) {
+      return NO_ANSWER;
     }
     LOG.error("A call about an origin failed", cause);
     return Refusal.of(Errno.EIO, String.valueOf(cause));
@@ -254,13 +262,14 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     CacheRecord cache = new CacheTree(cached, top).record();
     LocalOrigin origin = originOf(top);
     CacheCounts.Builder own = counts.apply(top).toBuilder().setLoadedBytes(origin.loadedBytes());
-    return origin
-        .submit(
+    CompletableFuture<Reply> checked =
+        origin.submit(
             () -> {
               origin.check(cache);
               return Reply.getDefaultInstance();
-            })
-        .orTimeout(PROBE.toMillis(), TimeUnit.MILLISECONDS)
+            });
+    return environment
+        .completeAfter(checked, PROBE, NO_ANSWER)
         .exceptionally(OriginService::refusal)
         .thenApply(
             probe ->
@@ -270,13 +279,13 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   /** The threads of a cache end when they are idle, so a removed cache leaves next to nothing. */
   private LocalOrigin originOf(InodeId top) {
     return origins.computeIfAbsent(
-        top, key -> new LocalOrigin(new CacheTree(changes, top), identity, samples));
+        top, key -> new LocalOrigin(environment, new CacheTree(changes, top), identity, samples));
   }
 
   @Override
   public void close() {
-    lookups.shutdownNow();
-    forPrograms.shutdownNow();
+    lookups.close();
+    forPrograms.close();
     origins.values().forEach(LocalOrigin::close);
   }
 }

@@ -24,15 +24,15 @@ final class Samples {
   /** Asks a host for {@link #offer}. True also if the host does not answer. */
   @FunctionalInterface
   interface Question {
-    boolean isFirstAt(NodeId host, InodeId file, long sample);
+    boolean offerAt(NodeId host, InodeId file, long sample);
   }
 
   /** The samples of one file. */
   interface OfFile {
     boolean isKnown();
 
-    /** May wait for another host. */
-    boolean matches(long sample);
+    /** As {@link Samples#offer}. May wait for another host. */
+    boolean offer(long sample);
   }
 
   void askBy(Question question) {
@@ -60,8 +60,9 @@ final class Samples {
       }
 
       @Override
-      public boolean matches(long sample) {
-        return (has(file) || others.isFirstAt(adder, file, sample)) && offer(file, sample);
+      public boolean offer(long sample) {
+        return (has(file) || others.offerAt(adder, file, sample))
+            && Samples.this.offer(file, sample);
       }
     };
   }

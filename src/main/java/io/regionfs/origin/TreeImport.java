@@ -14,6 +14,7 @@ import io.regionfs.posix.NativeText;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
+import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -52,7 +53,8 @@ final class TreeImport {
   /** By so much the origin's clock may be behind. */
   private static final Duration CLOCK_SKEW = Duration.ofMinutes(5);
 
-  private final Instant began = Instant.now();
+  private final Environment environment;
+  private final Instant began;
   private final CacheTree tree;
   private final CacheRecord cache;
   private final OriginDirectory origin;
@@ -73,7 +75,9 @@ final class TreeImport {
   /** The service has refused a change, so further ones are not tried. */
   private volatile boolean stopped;
 
-  TreeImport(CacheTree tree, CacheRecord cache, Executor threads) {
+  TreeImport(Environment environment, CacheTree tree, CacheRecord cache, Executor threads) {
+    this.environment = environment;
+    this.began = environment.timeOfDay();
     this.tree = tree;
     this.cache = cache;
     this.origin = new OriginDirectory(cache);
@@ -143,7 +147,10 @@ final class TreeImport {
     for (int first = 0; first < all.size(); first += CacheTree.BATCH) {
       List<String> batch = all.subList(first, Math.min(all.size(), first + CacheTree.BATCH));
       List<String> examined =
-          batch.stream().filter(listed::contains).filter(name -> admits(path, name)).toList();
+          batch.stream()
+              .filter(listed::contains)
+              .filter(name -> admitOrReport(path, name))
+              .toList();
       later(
           path,
           () -> {
@@ -153,7 +160,7 @@ final class TreeImport {
     }
   }
 
-  private boolean admits(String directory, String name) {
+  private boolean admitOrReport(String directory, String name) {
     String path = OriginDirectory.join(directory, name);
     if (name.length() > Name.MAX_BYTES || path.length() > MOST_PATH_BYTES) {
       leftOut(path, "its path is too long");
@@ -170,7 +177,7 @@ final class TreeImport {
   private Map<String, Found> find(String path, List<String> names, Map<String, Attributes> present)
       throws IOException, InterruptedException {
     try {
-      Instant examined = Instant.now();
+      Instant examined = environment.timeOfDay();
       Map<String, Found> found = origin.find(path, names, present::containsKey);
       Duration pause =
           found.values().stream()
@@ -179,7 +186,7 @@ final class TreeImport {
       if (pause.isZero()) {
         return found;
       }
-      Thread.sleep(pause.toMillis());
+      environment.sleep(pause);
       return origin.find(path, names, name -> true);
     } catch (IOException e) {
       if (!OriginDirectory.is(e, Errno.EACCES)) {
@@ -374,7 +381,7 @@ final class TreeImport {
   private void record(CacheImport all) {
     CacheRecord.Builder next = cache.toBuilder().setFiles(all.getFiles()).setBytes(all.getBytes());
     if (all.getFailed() == 0) {
-      tree.update(next.setRefreshed(Messages.time(Instant.now())).build());
+      tree.update(next.setRefreshed(Messages.time(environment.timeOfDay())).build());
     } else if (!cache.hasRefreshed()) {
       tree.update(next.build());
     }

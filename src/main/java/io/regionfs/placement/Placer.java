@@ -10,7 +10,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.random.RandomGenerator;
 
 /**
  * Chooses among the hosts that lend memory. The figures of the hosts may be a second old, so a
@@ -68,14 +68,14 @@ public final class Placer {
    * A random one of the equally empty hosts, so that many nodes do not all choose the same. It may
    * be full: an empty file needs no memory.
    */
-  public Optional<NodeId> forNewFile() {
+  public Optional<NodeId> forNewFile(RandomGenerator random) {
     List<ClusterNode> emptiest =
         hosts.stream()
             .filter(node -> node.freeBytes() >= hosts.get(0).freeBytes() * EQUALLY_EMPTY)
             .toList();
     return emptiest.isEmpty()
         ? Optional.empty()
-        : Optional.of(emptiest.get(ThreadLocalRandom.current().nextInt(emptiest.size())).id());
+        : Optional.of(emptiest.get(random.nextInt(emptiest.size())).id());
   }
 
   /**
@@ -103,11 +103,11 @@ public final class Placer {
    * @return empty if a backup is to move, and no host can take it
    * @throws FsException ENOSPC if a primary is to move, and no host can take it
    */
-  public Optional<NodeId> forMove(Layout layout, NodeId from, long bytes) {
+  public Optional<NodeId> forMove(RandomGenerator random, Layout layout, NodeId from, long bytes) {
     List<ClusterNode> others = except(layout.hosts()).except(List.of(from)).hosts;
     List<ClusterNode> possible = others.stream().filter(node -> node.freeBytes() > bytes).toList();
     if (!possible.isEmpty()) {
-      return Optional.of(byFreeMemory(possible));
+      return Optional.of(byFreeMemory(random, possible));
     }
     if (layout.roleOf(from) != ReplicaSet.Role.PRIMARY) {
       return Optional.empty();
@@ -125,10 +125,8 @@ public final class Placer {
             : "no other host has room for it");
   }
 
-  private static NodeId byFreeMemory(List<ClusterNode> possible) {
-    long at =
-        ThreadLocalRandom.current()
-            .nextLong(possible.stream().mapToLong(ClusterNode::freeBytes).sum());
+  private static NodeId byFreeMemory(RandomGenerator random, List<ClusterNode> possible) {
+    long at = random.nextLong(possible.stream().mapToLong(ClusterNode::freeBytes).sum());
     for (ClusterNode node : possible) {
       at -= node.freeBytes();
       if (at < 0) {

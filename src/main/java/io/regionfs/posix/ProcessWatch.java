@@ -4,13 +4,14 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.threads.DaemonThreads;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Reports when processes end that are not children of this one, for whatever reason they end. Uses
  * pidfd_open(2). Where this is not available, checks the processes every 200 ms. A thread of this
- * class makes the callbacks. For any thread.
+ * class makes the callbacks; it runs only while a process is watched. For any thread.
  */
 public final class ProcessWatch implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ProcessWatch.class);
@@ -23,10 +24,12 @@ public final class ProcessWatch implements AutoCloseable {
   private static final int LOOK_AGAIN_MILLIS = 200;
   private static final long JOIN_MILLIS = 10_000;
 
-  /** An eventfd that wakes the thread. */
-  private final int event;
+  /** An eventfd that wakes the thread. Without one, the thread checks every 200 ms. */
+  @GuardedBy("this")
+  private int event = NO_DESCRIPTOR;
 
-  private final Thread thread;
+  @GuardedBy("this")
+  private @Nullable Thread thread;
 
   @GuardedBy("this")
   private final List<Watched> all = new ArrayList<>();
@@ -37,15 +40,6 @@ public final class ProcessWatch implements AutoCloseable {
     boolean isRunning() {
       return Processes.isRunning(pid, start);
     }
-  }
-
-  public ProcessWatch() {
-    event = C.eventfd(0, EFD_CLOEXEC);
-    if (event < 0) {
-      throw new IllegalStateException("eventfd: errno " + LibC.errno());
-    }
-    thread = DaemonThreads.create(this::run, "process-watch");
-    thread.start();
   }
 
   /**
@@ -66,8 +60,12 @@ public final class ProcessWatch implements AutoCloseable {
     }
     synchronized (this) {
       all.add(one);
+      if (thread == null) {
+        thread = DaemonThreads.start(this::run, "process-watch");
+        event = Math.max(NO_DESCRIPTOR, C.eventfd(0, EFD_CLOEXEC));
+      }
+      wake();
     }
-    wake();
   }
 
   private static void closeDescriptor(Watched one) {
@@ -76,7 +74,10 @@ public final class ProcessWatch implements AutoCloseable {
     }
   }
 
-  private void wake() {
+  private synchronized void wake() {
+    if (event == NO_DESCRIPTOR) {
+      return;
+    }
     long one = Memory.allocate(Long.BYTES);
     try {
       Memory.putLong(one, 1);
@@ -87,20 +88,32 @@ public final class ProcessWatch implements AutoCloseable {
   }
 
   private void run() {
-    while (!closed) {
-      List<Watched> now;
-      synchronized (this) {
-        now = List.copyOf(all);
-      }
+    for (List<Watched> now = next(); !now.isEmpty(); now = next()) {
+      await(now, event());
       for (Watched one : now) {
-        if (!one.isRunning()) {
+        if (!closed && !one.isRunning()) {
           ended(one);
         }
       }
-      if (!closed) {
-        await();
-      }
     }
+  }
+
+  private synchronized int event() {
+    return event;
+  }
+
+  /** The processes to watch. If there are none, the thread has to end. */
+  private synchronized List<Watched> next() {
+    if (closed || all.isEmpty()) {
+      all.forEach(ProcessWatch::closeDescriptor);
+      all.clear();
+      if (event != NO_DESCRIPTOR) {
+        C.close(event);
+      }
+      event = NO_DESCRIPTOR;
+      thread = null;
+    }
+    return List.copyOf(all);
   }
 
   private void ended(Watched one) {
@@ -118,12 +131,9 @@ public final class ProcessWatch implements AutoCloseable {
   /**
    * Waits until a process has ended, another one has to be watched, or it is time to check again.
    */
-  private void await() {
-    List<Watched> now;
-    synchronized (this) {
-      now = List.copyOf(all);
-    }
-    boolean looks = now.stream().anyMatch(one -> one.descriptor == NO_DESCRIPTOR);
+  private static void await(List<Watched> now, int event) {
+    boolean looks =
+        event == NO_DESCRIPTOR || now.stream().anyMatch(one -> one.descriptor == NO_DESCRIPTOR);
     long polled = Memory.allocate((long) POLLFD_BYTES * (now.size() + 1));
     try {
       put(polled, event);
@@ -151,22 +161,20 @@ public final class ProcessWatch implements AutoCloseable {
   /** Ends the thread. There are no callbacks after this. */
   @Override
   public void close() {
-    if (closed) {
-      return;
+    Thread last;
+    synchronized (this) {
+      closed = true;
+      last = thread;
+      wake();
     }
-    closed = true;
-    wake();
     boolean interrupted = Thread.interrupted();
     try {
-      thread.join(JOIN_MILLIS);
+      if (last != null) {
+        last.join(JOIN_MILLIS);
+      }
     } catch (InterruptedException e) {
       interrupted = true;
     }
-    synchronized (this) {
-      all.forEach(ProcessWatch::closeDescriptor);
-      all.clear();
-    }
-    C.close(event);
     if (interrupted) {
       Thread.currentThread().interrupt();
     }

@@ -1,13 +1,9 @@
 package io.regionfs.replication;
 
 import io.regionfs.data.Region;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.Executor;
+import io.regionfs.threads.Environment;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,11 +12,22 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A backup is <em>in sync</em> if the metadata service knows that it has everything. Only then
  * may it replace the primary.
+ *
+ * <pre>
+ * from       to         when
+ * (new)      filling    the primary has made an empty one; it gets new changes, and is not in sync
+ * (new)      filled     the file is new, or the former primary has stopped between two changes
+ * (new)      refilling  the former primary has ended; the backup stays in sync
+ * filling    filled     it has all bytes; the service then hears that it is in sync
+ * filled     refilling  a write lease has ended in the middle of a write
+ * filled     doubted    its host has ended or says that it has lost it, or the layout omits it
+ * refilling  filled     all bytes were copied again
+ * doubted    filled     the primary has reached it again
+ * any        given up   a change has failed, or it is not wanted; its host drops it when the
+ *                       service knows that it is not in sync
+ * </pre>
  */
 public final class Backup {
-  /** A backup gets memory for this many bytes in one call. */
-  private static final long ALLOCATED_BYTES = 16 << 20;
-
   /** A link is fast if it takes at most so long for a byte: 800 Mbit/s. */
   private static final long FAST_NANOS_PER_BYTE = 10;
 
@@ -30,20 +37,13 @@ public final class Backup {
   private final long stripeBytes;
   private volatile boolean inSync;
   private volatile boolean filled;
-  private volatile long synced;
+  private volatile long copiedBytes;
   private volatile boolean doubted;
 
   /** The size when the resync began. Later changes have reached the backup by themselves. */
   private long goal;
 
-  /** How far the backup has got memory ahead of the copied bytes. */
-  private long allocatedTo;
-
-  /** Where the range of {@link #allocating} begins. */
-  private long allocatingFrom;
-
-  /** The latest call that gives it memory. */
-  private CompletableFuture<?> allocating = CompletableFuture.completedFuture(null);
+  private @Nullable AllocationAhead ahead;
 
   /** Whether the last piece was sent over a fast link. */
   private boolean fast;
@@ -100,14 +100,14 @@ public final class Backup {
     return doubted;
   }
 
-  /** How far the resync has come, in bytes. */
-  public long synced() {
-    return synced;
+  /** How far the resync has come. */
+  public long copiedBytes() {
+    return copiedBytes;
   }
 
   /** The backup has got a range, in so many nanoseconds. */
   void sent(long from, long to, long nanos) {
-    synced = to;
+    copiedBytes = to;
     fast = nanos <= (to - from) * FAST_NANOS_PER_BYTE;
   }
 
@@ -126,48 +126,22 @@ public final class Backup {
 
   void beginResync(long size) {
     goal = size;
-    allocatedTo = 0;
-    allocatingFrom = 0;
-  }
-
-  /**
-   * Has the backup allocate memory for the next bytes while the present ones are sent. That may
-   * also extend it, so this is only for a backup that is not in sync: it gets its size at the end.
-   *
-   * @param data where the bytes begin that are sent now
-   * @param dataEnd where the next hole begins
-   */
-  void allocateAhead(long data, long dataEnd, Executor background) {
-    if (data >= allocatingFrom) {
-      awaitMemory();
-      if (data >= allocatedTo) {
-        allocate(data, dataEnd, Runnable::run);
-        awaitMemory();
-      }
-      allocate(allocatedTo, dataEnd, background);
+    if (ahead != null) {
+      ahead.rewind();
     }
   }
 
-  private void allocate(long from, long dataEnd, Executor thread) {
-    long end = Math.min(dataEnd, (from / ALLOCATED_BYTES + 1) * ALLOCATED_BYTES);
-    allocatingFrom = from;
-    if (end > from) {
-      allocatedTo = end;
-      allocating =
-          CompletableFuture.runAsync(
-              () -> region.allocate(FallocateMode.ALLOCATE, from, end - from), thread);
+  /** As {@link AllocationAhead#allocate}. */
+  void allocateAhead(Environment environment, long data, long dataEnd) {
+    if (ahead == null) {
+      ahead = new AllocationAhead(environment, region);
     }
+    ahead.allocate(data, dataEnd);
   }
 
-  /** Waits for {@link #allocateAhead}, whose call has a deadline, and throws its failure. */
   void awaitMemory() {
-    try {
-      allocating.join();
-    } catch (CompletionException e) {
-      FsException why = e.getCause() instanceof FsException refusal ? refusal : null;
-      throw why != null && why.errno() != Errno.EINTR
-          ? why
-          : new FsException(Errno.EIO, "the copy got no memory", e);
+    if (ahead != null) {
+      ahead.await();
     }
   }
 
@@ -182,7 +156,7 @@ public final class Backup {
 
   /** The backup has everything. */
   void complete(long bytes) {
-    synced = bytes;
+    copiedBytes = bytes;
     filled = true;
     doubted = false;
     inSync = true;
@@ -198,7 +172,7 @@ public final class Backup {
 
   /** All bytes have to be copied again. */
   void refill() {
-    synced = 0;
+    copiedBytes = 0;
     filled = false;
   }
 

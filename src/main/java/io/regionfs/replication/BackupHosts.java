@@ -16,17 +16,14 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Pull;
 import io.regionfs.store.AppendLog;
+import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.MemoryBytes;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -36,28 +33,44 @@ final class BackupHosts implements AutoCloseable {
   static final int INODES_PER_CALL = 2_000;
   private static final int MOST_IDLE_BUFFERS = 4;
 
+  private final Environment environment;
   private final RemoteRegions others;
   private final FileHomes homes;
   private final Supplier<AppendLog> appends;
-  private final ExecutorService drops =
-      Executors.newSingleThreadExecutor(DaemonThreads.named("copy-drop"));
-
-  private final ExecutorService allocations =
-      Executors.newCachedThreadPool(DaemonThreads.numbered("copy-memory"));
+  private final BackgroundWork drops;
+  private final Runnable onIncomplete;
+  private final Runnable onUnchecked;
+  private volatile boolean closed;
 
   /** Regions that may have fewer backups than they should. */
   private final Set<InodeId> incomplete = ConcurrentHashMap.newKeySet();
+
+  /** Regions that have changed, or whose hosts have, since their last {@link Resync#check}. */
+  private final Set<InodeId> unchecked = ConcurrentHashMap.newKeySet();
 
   private final Set<NodeId> used = ConcurrentHashMap.newKeySet();
 
   private final IdleBuffers buffers;
 
   @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
-  BackupHosts(RemoteRegions others, FileHomes homes, Supplier<AppendLog> appends) {
-    this.appends = appends;
+  BackupHosts(
+      LentMemory memory,
+      RemoteRegions others,
+      FileHomes homes,
+      Runnable onIncomplete,
+      Runnable onUnchecked) {
+    this.environment = memory.environment();
+    this.drops = new BackgroundWork(environment, "copy-drop", 1);
+    this.onIncomplete = onIncomplete;
+    this.onUnchecked = onUnchecked;
+    this.appends = memory::appends;
     this.others = others;
     this.homes = homes;
     this.buffers = new IdleBuffers(() -> others.newBuffer(BUFFER_BYTES), MOST_IDLE_BUFFERS);
+  }
+
+  Environment environment() {
+    return environment;
   }
 
   FileHomes homes() {
@@ -74,10 +87,8 @@ final class BackupHosts implements AutoCloseable {
 
   /** Runs short work in the background, unless this host is leaving. */
   void later(Runnable work) {
-    try {
-      drops.execute(() -> Replicator.logged(work));
-    } catch (RejectedExecutionException e) {
-      // The other hosts find out by themselves.
+    if (!closed) { // else the other hosts find out by themselves
+      drops.start(work);
     }
   }
 
@@ -151,13 +162,13 @@ final class BackupHosts implements AutoCloseable {
             primary, range.getAddress() + done, range.getKey(), target, (int) length);
   }
 
-  /** A host has a backup that was not made by {@link #make}. */
+  /** A host has a write lease, or a backup that was not made by {@link #make}. */
   void uses(NodeId host) {
     used.add(host);
   }
 
-  private static long newNumber() {
-    return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+  private long newNumber() {
+    return environment.random().nextLong(1, Long.MAX_VALUE);
   }
 
   /** As {@link RemoteRegions#findMissing}. */
@@ -173,8 +184,11 @@ final class BackupHosts implements AutoCloseable {
     }
   }
 
-  /** The hosts that have got backups of this primary and have ended since the last call. */
-  List<NodeId> newlyEnded() {
+  /**
+   * The hosts that have got backups or write leases of this primary, and have ended since the last
+   * call.
+   */
+  List<NodeId> takeEnded() {
     List<NodeId> ended = used.stream().filter(host -> !homes.isAlive(host)).toList();
     ended.forEach(used::remove);
     return ended;
@@ -190,23 +204,24 @@ final class BackupHosts implements AutoCloseable {
     later(() -> others.dropCopy(inode, host, number));
   }
 
-  /**
-   * Runs a call that allocates memory at a backup, in another thread unless this host is leaving.
-   */
-  void allocate(Runnable call) {
-    try {
-      allocations.execute(call);
-    } catch (RejectedExecutionException e) {
-      call.run();
-    }
-  }
-
-  void incomplete(InodeId inode) {
+  /** The region may have fewer backups than it should, so it is looked at soon. */
+  void markIncomplete(InodeId inode) {
     incomplete.add(inode);
+    onIncomplete.run();
   }
 
   Set<InodeId> incomplete() {
     return incomplete;
+  }
+
+  void markUnchecked(InodeId inode) {
+    if (!unchecked.contains(inode) && unchecked.add(inode)) { // most changes only read the set
+      onUnchecked.run();
+    }
+  }
+
+  Set<InodeId> unchecked() {
+    return unchecked;
   }
 
   /** Lends a buffer of {@link #BUFFER_BYTES}. */
@@ -216,8 +231,7 @@ final class BackupHosts implements AutoCloseable {
 
   @Override
   public void close() {
-    drops.shutdown();
-    allocations.shutdownNow();
+    closed = true;
     buffers.close();
   }
 }

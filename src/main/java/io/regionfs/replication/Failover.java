@@ -1,7 +1,7 @@
 package io.regionfs.replication;
 
+import static io.regionfs.replication.BackgroundWork.logged;
 import static io.regionfs.replication.BackupHosts.INODES_PER_CALL;
-import static io.regionfs.replication.Replicator.logged;
 
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -14,6 +14,8 @@ import io.regionfs.store.BackupReplicas;
 import io.regionfs.store.BackupReplicas.Held;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
+import io.regionfs.threads.DeferredTask;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -22,10 +24,8 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,20 +34,25 @@ import org.slf4j.LoggerFactory;
  * Makes this host the primary of regions of which it has backups: when their primary has ended, has
  * lost its memory, or hands them over, and when they are of a new part. Drops backups that nobody
  * needs.
+ *
+ * <pre>
+ * from       to         when
+ * orphan     backup     the layout has it in sync, and names its primary
+ * backup     candidate  its primary has ended, has lost the part, or hands it over
+ * candidate  backup     the service has refused, or has it in sync with another primary
+ * candidate  primary    the layout names this host
+ * pending    as above   its writer has added the new part to the layout, or was fenced after 60 s
+ * any        dropped    the file is gone, or the layout does not have this host in sync
+ * </pre>
+ *
+ * An orphan's primary is not known: a former process has left it, or it was a primary. A candidate
+ * that has got no answer raises the layout's version before it reads its role.
  */
-final class Failover {
+final class Failover implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Failover.class);
-
-  /**
-   * How often primaries are asked whether they still have the regions of which this host has
-   * backups.
-   */
-  private static final long ASKED_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   /** After this time, the writer that has begun a pending replica is taken for dead. */
   private static final long PENDING_NANOS = TimeUnit.SECONDS.toNanos(60);
-
-  private static final int LOCKS = 64;
 
   private final LentMemory memory;
   private final BackupReplicas held;
@@ -55,11 +60,11 @@ final class Failover {
   private final FileHomes homes;
   private final LayoutSteps steps;
   private final Replicator replicator;
-
-  private final RepairWorkers fanOut;
+  private final BackgroundWork work;
+  private final DeferredTask asker;
 
   /** One is held while this host finds out whose a region is, and may become its primary. */
-  private final Object[] locks = Stream.generate(Object::new).limit(LOCKS).toArray();
+  private final InodeLocks locks;
 
   /** Regions that their primary is handing over. The thread of the move finds out how it went. */
   private final Set<InodeId> moving = ConcurrentHashMap.newKeySet();
@@ -67,43 +72,43 @@ final class Failover {
   /** Regions for whose primary another host takes this one. */
   private final Set<InodeId> expected = ConcurrentHashMap.newKeySet();
 
-  /** Used only by the thread that calls {@link #askPrimaries}. */
-  private long asked = System.nanoTime();
-
-  private final AtomicBoolean urgent = new AtomicBoolean();
-
-  Failover(LentMemory memory, Replicator replicator, BackupHosts hosts, RepairWorkers fanOut) {
+  Failover(LentMemory memory, Replicator replicator, BackupHosts hosts, BackgroundWork work) {
     this.replicator = replicator;
     this.steps = hosts.steps();
-    this.fanOut = fanOut;
+    this.work = work;
+    this.asker =
+        new DeferredTask(memory.environment(), "copy-ask", () -> logged(this::askPrimaries));
+    this.locks = new InodeLocks(memory.environment());
     this.memory = memory;
     this.held = memory.heldCopies();
     this.hosts = hosts;
     this.homes = hosts.homes();
   }
 
-  private Object lockOf(InodeId inode) {
-    return locks[Math.floorMod(inode.value(), LOCKS)];
-  }
-
-  /** Replaces primaries that have ended, and finds the primaries that are not known. */
-  void replaceEnded() {
+  /**
+   * Replaces primaries that have ended, and finds the primaries that are not known.
+   *
+   * @return whether there were any
+   */
+  boolean replaceEnded() {
+    auditLater();
     Map<NodeId, Boolean> alive = new HashMap<>();
     List<Map.Entry<InodeId, Held>> orphans = new ArrayList<>();
     held.all()
         .forEach(
             (inode, backup) -> {
               if (backup.home().equals(NodeId.NONE)
-                  || held.isReplacingHome(inode)
+                  || held.isCandidate(inode)
                   || !alive.computeIfAbsent(backup.home(), homes::isAlive)) {
                 orphans.add(Map.entry(inode, backup));
               }
             });
-    fanOut.forEach(orphans, one -> replacePrimary(one.getKey(), one.getValue(), false));
+    work.forEach(orphans, one -> replacePrimary(one.getKey(), one.getValue(), false));
     for (InodeId inode : List.copyOf(expected)) {
       expected.remove(inode);
       logged(() -> checkExpected(inode));
     }
+    return !orphans.isEmpty();
   }
 
   /**
@@ -112,31 +117,40 @@ final class Failover {
    */
   void expect(InodeId inode) {
     expected.add(inode);
+    replicator.watch();
   }
 
   private void checkExpected(InodeId inode) {
     Held backup = held.all().get(inode);
     if (backup != null && steps.isPrimaryIn(homes.attributes(inode).layout())) {
-      boolean unused = held.replacesHome(inode, backup);
+      boolean unused = held.becomeCandidate(inode, backup);
+      replicator.watch();
+    }
+  }
+
+  private void auditLater() {
+    if (!held.all().isEmpty()) {
+      asker.runWithin(Replicator.AUDIT_PERIOD);
     }
   }
 
   /** A primary says that it has lost regions of which this host has backups. */
   void askSoon() {
-    urgent.set(true);
+    asker.runWithin(Duration.ZERO);
   }
 
   /**
-   * Asks the primaries of all backups here, if it is time to. A primary may have started again
-   * without its memory before this host could replace it. It may also have given up a backup while
-   * this host did not answer.
+   * Asks the primaries of all backups here. A primary may have started again without its memory
+   * before this host could replace it. It may also have given up a backup while this host did not
+   * answer.
    */
-  void askPrimaries() {
-    if (homes.lease() < 0
-        || (!urgent.getAndSet(false) && System.nanoTime() - asked < ASKED_NANOS)) {
+  private void askPrimaries() {
+    if (homes.lease() < 0) {
+      asker.runWithin(Replicator.PERIOD);
       return;
     }
-    Map<InodeId, Held> seen = Map.copyOf(held.all());
+    auditLater();
+    Map<InodeId, Held> seen = new HashMap<>(held.all());
     Map<NodeId, List<InodeId>> byPrimary = new HashMap<>();
     seen.forEach(
         (inode, backup) ->
@@ -152,7 +166,6 @@ final class Failover {
             logged(() -> ask(primary, some, seen));
           }
         });
-    asked = System.nanoTime();
   }
 
   /** As {@link io.regionfs.data.Regions#replaceLost}. */
@@ -182,7 +195,7 @@ final class Failover {
     if (file.layout().version() >= pending.pendingVersion()) {
       return file;
     }
-    if (System.nanoTime() - pending.since() < PENDING_NANOS) {
+    if (memory.environment().nanos() - pending.since() < PENDING_NANOS) {
       throw new FsException(Errno.EBUSY, "this host is getting the spill-over of file " + inode);
     }
     return steps.fence(inode);
@@ -193,12 +206,15 @@ final class Failover {
    */
   private void ask(NodeId primary, List<InodeId> inodes, Map<InodeId, Held> seen) {
     HomeReply reply = hosts.findMissing(inodes, primary);
-    fanOut.forEach(
+    work.forEach(
         among(seen, reply.getMissing().getInodesList()),
         one -> replacePrimary(one.getKey(), one.getValue(), true));
-    fanOut.forEach(
+    work.forEach(
         among(seen, reply.getUnusedCopiesList()),
         one -> dropUnlisted(one.getKey(), one.getValue()));
+    if (reply.getMissing().getInodesCount() + reply.getUnusedCopiesCount() > 0) {
+      replicator.watch(); // a candidate may be left
+    }
   }
 
   private static List<Map.Entry<InodeId, Held>> among(Map<InodeId, Held> seen, List<Long> inodes) {
@@ -211,13 +227,15 @@ final class Failover {
 
   /** Drops a backup that its primary does not use, unless the service still lists it. */
   private void dropUnlisted(InodeId inode, Held backup) {
-    synchronized (lockOf(inode)) {
-      if (backup.equals(held.all().get(inode))
-          && !held.isReplacingHome(inode)
-          && !replicator.incoming().isHeldBack(inode, backup.number())) {
-        findRole(inode, backup, homes::attributes, null);
-      }
-    }
+    locks.run(
+        inode,
+        () -> {
+          if (backup.equals(held.all().get(inode))
+              && !held.isCandidate(inode)
+              && !replicator.incoming().isHeldBack(inode, backup.number())) {
+            findRole(inode, backup, homes::attributes, null);
+          }
+        });
   }
 
   /**
@@ -228,13 +246,16 @@ final class Failover {
    * @throws FsException if this host is not the primary
    */
   void takeOver(InodeId inode, Supplier<RegionStat> promote) {
-    Held backup;
-    synchronized (lockOf(inode)) {
-      backup = held.all().get(inode);
-      if (backup == null || !held.replacesHome(inode, backup) || !moving.add(inode)) {
-        throw new FsException(Errno.ESTALE, "the new home has lost its copy: try again");
-      }
-    }
+    Held backup =
+        locks.get(
+            inode,
+            () -> {
+              Held found = held.all().get(inode);
+              if (found == null || !held.becomeCandidate(inode, found) || !moving.add(inode)) {
+                throw new FsException(Errno.ESTALE, "the new home has lost its copy: try again");
+              }
+              return found;
+            });
     try {
       RegionStat stat = null;
       FsException failure =
@@ -249,6 +270,7 @@ final class Failover {
       }
     } finally {
       moving.remove(inode);
+      replicator.watch();
     }
   }
 
@@ -276,7 +298,7 @@ final class Failover {
       case PRIMARY -> {
         return promote(file, backup, handedOver);
       }
-      case IN_SYNC -> held.belongsTo(inode, backup, steps.ownPart(file.layout()).primary());
+      case IN_SYNC -> held.assignTo(inode, backup, steps.ownPart(file.layout()).primary());
       case SYNCING, NONE -> held.drop(inode, backup);
     }
     return false;
@@ -311,24 +333,26 @@ final class Failover {
    * @param lost the primary is alive, and does not have the region
    */
   private void replacePrimary(InodeId inode, Held backup, boolean lost) {
-    synchronized (lockOf(inode)) {
-      if (moving.contains(inode) || !backup.equals(held.all().get(inode))) {
-        return;
-      }
-      if (backup.pendingVersion() != 0) {
-        if (findRole(inode, backup, id -> afterWriterOf(backup, id), null)) {
-          memory.reportUse(memory.find(inode)); // before the former hosts free these bytes
-        }
-      } else if (held.isReplacingHome(inode)) {
-        findRole(inode, backup, steps::fence, null); // an answer was lost
-      } else if (replicator.incoming().isHeldBack(inode, backup.number())) {
-        LOG.trace("the journal that made the backup of region {} is still here", inode);
-      } else if (backup.home().equals(NodeId.NONE)) {
-        findRole(inode, backup, homes::attributes, null);
-      } else if (held.replacesHome(inode, backup)) {
-        replace(inode, backup, lost);
-      }
-    }
+    locks.run(
+        inode,
+        () -> {
+          if (moving.contains(inode) || !backup.equals(held.all().get(inode))) {
+            return;
+          }
+          if (backup.pendingVersion() != 0) {
+            if (findRole(inode, backup, id -> afterWriterOf(backup, id), null)) {
+              memory.reportUse(memory.find(inode)); // before the former hosts free these bytes
+            }
+          } else if (held.isCandidate(inode)) {
+            findRole(inode, backup, steps::fence, null); // an answer was lost
+          } else if (replicator.incoming().isHeldBack(inode, backup.number())) {
+            LOG.trace("the journal that made the backup of region {} is still here", inode);
+          } else if (backup.home().equals(NodeId.NONE)) {
+            findRole(inode, backup, homes::attributes, null);
+          } else if (held.becomeCandidate(inode, backup)) {
+            replace(inode, backup, lost);
+          }
+        });
   }
 
   private void replace(InodeId inode, Held backup, boolean lost) {
@@ -339,12 +363,17 @@ final class Failover {
       switch (e.errno()) {
         // This host is the primary if the answer to an earlier request was lost.
         case ESTALE, ENOENT -> findRole(inode, backup, steps::fence, null);
-        case EBUSY, ENXIO -> held.replacesNoHome(inode);
+        case EBUSY, ENXIO -> held.endCandidacy(inode);
         default -> LOG.debug("whose region {} is will be known soon", inode);
       }
       throw e;
     }
     LOG.info("this host has replaced node {} as the home of region {}", backup.home(), inode);
     promote(file, backup, null);
+  }
+
+  @Override
+  public void close() {
+    asker.close();
   }
 }

@@ -42,4 +42,7 @@ public interface FileHomes {
    * valid. As long as the number is the same, no other node has taken over a file of this one.
    */
   long lease();
+
+  /** As {@link io.regionfs.meta.Membership#watch}. */
+  void watch(Runnable task);
 }

@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,11 +35,14 @@ import org.slf4j.LoggerFactory;
  * files here. Its commands are kept until the metadata service has them.
  *
  * <pre>
- * open --fence--&gt; closed --the service has the commands--&gt; sent --all is applied--&gt; deleted
+ * from    to       when
+ * open    closed   its node says so, has ended or is silent, or this host is short of room
+ * closed  sent     the service has the commands, or the node says that they are needless
+ * sent    deleted  all records are applied
  * </pre>
  *
  * Only an open journal takes records. That of an earlier process is closed. Safe for use by many
- * threads; its monitor comes before that of {@link BackupReplicas}.
+ * threads; its lock comes before that of {@link BackupReplicas}.
  */
 final class HeldJournal {
   private static final Logger LOG = LoggerFactory.getLogger(HeldJournal.class);
@@ -47,22 +51,22 @@ final class HeldJournal {
   private final long id;
   private final Path file;
   private final LentMemory memory;
+  private final Lock lock;
 
   /** Null when it is unmapped. */
-  @GuardedBy("this")
+  @GuardedBy("lock")
   private @Nullable JournalRing ring;
 
-  /** Null unless the journal is open. */
-  @GuardedBy("this")
-  private @Nullable RegisteredMemory exposed;
+  /** Null unless the journal is open. Changes under the lock. */
+  private volatile @Nullable RegisteredMemory exposed;
 
   /** The files whose records cannot be applied now, because this host has no room. */
   private volatile Set<InodeId> behind = Set.of();
 
   private volatile boolean sent;
 
-  /** When the last record was found, by System.nanoTime. */
-  private volatile long lastRecord = System.nanoTime();
+  /** When the last record was found. */
+  private volatile long lastRecord;
 
   /** Opens the file, or makes it. The journal is closed. */
   HeldJournal(NodeId node, long id, Path file, LentMemory memory) {
@@ -70,6 +74,8 @@ final class HeldJournal {
     this.id = id;
     this.file = file;
     this.memory = memory;
+    this.lock = memory.environment().newLock();
+    this.lastRecord = memory.environment().nanos();
     this.ring = JournalRing.open(file, id);
   }
 
@@ -83,13 +89,18 @@ final class HeldJournal {
 
   /** Lets the node write. To be called once, for a new journal. */
   @SuppressWarnings("MustBeClosedChecker") // closed by fence()
-  synchronized void open(Fabric fabric) throws IOException {
-    exposed =
-        fabric.registerResident(
-            mapped().ringAddress(), JournalRing.RING_BYTES, Access.REMOTE_WRITE);
+  void open(Fabric fabric) throws IOException {
+    lock.lock();
+    try {
+      exposed =
+          fabric.registerResident(
+              mapped().ringAddress(), JournalRing.RING_BYTES, Access.REMOTE_WRITE);
+    } finally {
+      lock.unlock();
+    }
   }
 
-  @GuardedBy("this")
+  @GuardedBy("lock")
   private JournalRing mapped() {
     if (ring == null) {
       throw closed();
@@ -102,31 +113,41 @@ final class HeldJournal {
   }
 
   /** Where the node writes. ESTALE unless the journal is open. */
-  synchronized Staged place() {
-    if (exposed == null) {
-      throw closed();
+  Staged place() {
+    lock.lock();
+    try {
+      if (exposed == null) {
+        throw closed();
+      }
+      return Staged.newBuilder()
+          .setAddress(exposed.remoteAddress())
+          .setKey(exposed.remoteKey())
+          .build();
+    } finally {
+      lock.unlock();
     }
-    return Staged.newBuilder()
-        .setAddress(exposed.remoteAddress())
-        .setKey(exposed.remoteKey())
-        .build();
   }
 
-  synchronized boolean isOpen() {
+  boolean isOpen() {
     return exposed != null;
   }
 
   long silentNanos() {
-    return System.nanoTime() - lastRecord;
+    return memory.environment().nanos() - lastRecord;
   }
 
   /** When this returns, no write of the node succeeds, and all that did are applied. */
-  synchronized void fence() {
-    deregister();
-    apply();
+  void fence() {
+    lock.lock();
+    try {
+      deregister();
+      apply();
+    } finally {
+      lock.unlock();
+    }
   }
 
-  @GuardedBy("this")
+  @GuardedBy("lock")
   private void deregister() {
     if (exposed != null) {
       exposed.close();
@@ -137,26 +158,31 @@ final class HeldJournal {
   // ---- the backups of files
 
   /** Applies the records that have arrived. If there is no room for one, the journal closes. */
-  synchronized void apply() {
-    JournalRing records = ring;
-    if (records == null) {
-      return;
-    }
+  void apply() {
+    lock.lock();
     try {
-      for (Found found; (found = records.read(records.applied())) != null; ) {
-        apply(found.record());
-        records.applied(found.next()); // the next process may apply the last record again
-        lastRecord = System.nanoTime();
+      JournalRing records = ring;
+      if (records == null) {
+        return;
       }
-      behind = Set.of();
-    } catch (FsException e) {
-      if (behind.isEmpty()) {
-        LOG.warn("Backups of node {} wait in its journal here: {}", node, e.getMessage());
+      try {
+        for (Found found; (found = records.read(records.applied())) != null; ) {
+          apply(found.record());
+          records.applied(found.next()); // the next process may apply the last record again
+          lastRecord = memory.environment().nanos();
+        }
+        behind = Set.of();
+      } catch (FsException e) {
+        if (behind.isEmpty()) {
+          LOG.warn("Backups of node {} wait in its journal here: {}", node, e.getMessage());
+        }
+        deregister();
+        Set<InodeId> files = new HashSet<>();
+        from(records.applied()).forEach(record -> files.add(new InodeId(record.getInode())));
+        behind = files;
       }
-      deregister();
-      Set<InodeId> files = new HashSet<>();
-      from(records.applied()).forEach(record -> files.add(new InodeId(record.getInode())));
-      behind = files;
+    } finally {
+      lock.unlock();
     }
   }
 
@@ -165,15 +191,19 @@ final class HeldJournal {
       return;
     }
     InodeId inode = new InodeId(record.getInode());
-    synchronized (memory.heldCopies()) { // so that nobody drops or adopts the backup meanwhile
-      if (record.hasCommand()) {
-        memory.makeFirstBackup(inode, id, node);
-      }
-      LentRegion region = backupOf(inode);
-      if (region != null) {
-        change(region, record);
-      }
-    }
+    // Nobody drops or adopts the backup meanwhile.
+    memory
+        .heldCopies()
+        .runUnderLock(
+            () -> {
+              if (record.hasCommand()) {
+                memory.makeFirstBackup(inode, id, node);
+              }
+              LentRegion region = backupOf(inode);
+              if (region != null) {
+                change(region, record);
+              }
+            });
   }
 
   /** Null if the file is gone, or the backup has been replaced or given to another primary. */
@@ -210,24 +240,34 @@ final class HeldJournal {
   // ---- the commands
 
   /** As {@link io.regionfs.proto.JournalCall#getTrim}. */
-  synchronized long trim(long position) {
-    apply();
-    JournalRing records = mapped();
-    records.kept(Math.max(records.kept(), Math.min(position, records.applied())));
-    return records.kept();
+  long trim(long position) {
+    lock.lock();
+    try {
+      apply();
+      JournalRing records = mapped();
+      records.kept(Math.max(records.kept(), Math.min(position, records.applied())));
+      return records.kept();
+    } finally {
+      lock.unlock();
+    }
   }
 
   /** The commands that the service may lack, in their order. The journal must be closed. */
-  synchronized List<Delegated> commands() {
-    List<JournalRecord> records = ring == null ? List.of() : from(ring.kept());
-    long committed = records.stream().mapToLong(JournalRecord::getCommitted).max().orElse(0);
-    return records.stream()
-        .map(JournalRecord::getCommand)
-        .filter(command -> command.getFirst() > committed)
-        .toList();
+  List<Delegated> commands() {
+    lock.lock();
+    try {
+      List<JournalRecord> records = ring == null ? List.of() : from(ring.kept());
+      long committed = records.stream().mapToLong(JournalRecord::getCommitted).max().orElse(0);
+      return records.stream()
+          .map(JournalRecord::getCommand)
+          .filter(command -> command.getFirst() > committed)
+          .toList();
+    } finally {
+      lock.unlock();
+    }
   }
 
-  @GuardedBy("this")
+  @GuardedBy("lock")
   private List<JournalRecord> from(long first) {
     List<JournalRecord> records = new ArrayList<>();
     long position = first;
@@ -242,26 +282,36 @@ final class HeldJournal {
   }
 
   /** The service has all commands, or takes none. The journal must be closed. */
-  void sent() {
+  void markSent() {
     sent = true;
   }
 
   /** Deletes the journal if nothing in it is needed any more. Returns whether it is deleted. */
-  synchronized boolean deleteIfDone() throws IOException {
-    if (!sent || !behind.isEmpty()) {
-      return false;
+  boolean deleteIfDone() throws IOException {
+    lock.lock();
+    try {
+      if (!sent || !behind.isEmpty()) {
+        return false;
+      }
+      Files.deleteIfExists(file);
+      leave();
+      return true;
+    } finally {
+      lock.unlock();
     }
-    Files.deleteIfExists(file);
-    leave();
-    return true;
   }
 
   /** Leaves the file to the next process. */
-  synchronized void leave() {
-    fence();
-    if (ring != null) {
-      ring.close();
-      ring = null;
+  void leave() {
+    lock.lock();
+    try {
+      fence();
+      if (ring != null) {
+        ring.close();
+        ring = null;
+      }
+    } finally {
+      lock.unlock();
     }
   }
 }

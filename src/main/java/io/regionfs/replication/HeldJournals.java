@@ -1,6 +1,7 @@
 package io.regionfs.replication;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
+import static io.regionfs.replication.BackgroundWork.logged;
+
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -10,22 +11,20 @@ import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.JournalCall;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.MemoryDirectory;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.DeferredTask;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
 import java.util.regex.Matcher;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The replicas of other nodes' journals at this host. Two rules keep the backups of files right:
@@ -41,10 +40,10 @@ import org.slf4j.LoggerFactory;
  * Closing is always safe: the node's next write fails, and it waits for a commit instead.
  */
 public final class HeldJournals implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(HeldJournals.class);
+  /** Records arrive one-sided, so this host has to look for them while it has a journal. */
+  private static final Duration APPLY_PERIOD = Duration.ofMillis(10);
 
-  private static final long APPLY_MILLIS = 10;
-  private static final long SEND_MILLIS = 100;
+  private static final Duration SEND_PERIOD = Duration.ofMillis(100);
 
   /** A node that writes nothing for so long has forgotten its journal here. */
   private static final long SILENT_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -58,13 +57,15 @@ public final class HeldJournals implements AutoCloseable {
   private final Service service;
   private final Map<Long, HeldJournal> journals = new ConcurrentHashMap<>();
 
-  /** One thread applies, the other may wait for the service. */
-  private final ScheduledThreadPoolExecutor threads =
-      new ScheduledThreadPoolExecutor(2, DaemonThreads.numbered("held-journals"));
+  private final DeferredTask applier;
 
-  /** Empty while there are no journals. */
-  @GuardedBy("this")
-  private List<Future<?>> tasks = List.of();
+  /** May wait for the service. */
+  private final DeferredTask finisher;
+
+  /** Held while a journal is opened. */
+  private final Lock opening;
+
+  private volatile boolean closed;
 
   /** The metadata service. */
   public interface Service {
@@ -86,8 +87,11 @@ public final class HeldJournals implements AutoCloseable {
     this.fabric = fabric;
     this.directory = directory;
     this.service = service;
+    this.opening = memory.environment().newLock();
+    this.applier = new DeferredTask(memory.environment(), "journal-apply", this::applyAll);
+    this.finisher = new DeferredTask(memory.environment(), "journal-finish", this::finishAll);
     try (Stream<Path> files = Files.list(directory)) {
-      files.forEach(this::recover);
+      files.sorted().forEach(this::recover);
     }
     schedule();
   }
@@ -102,18 +106,11 @@ public final class HeldJournals implements AutoCloseable {
     }
   }
 
-  private synchronized void schedule() {
-    if (journals.isEmpty()) {
-      tasks.forEach(task -> task.cancel(false));
-      tasks = List.of();
-    } else if (tasks.isEmpty() && !threads.isShutdown()) {
-      tasks = List.of(every(APPLY_MILLIS, this::applyAll), every(SEND_MILLIS, this::finishAll));
+  private void schedule() {
+    if (!journals.isEmpty()) {
+      applier.runWithin(APPLY_PERIOD);
+      finisher.runWithin(SEND_PERIOD);
     }
-  }
-
-  private Future<?> every(long millis, Runnable task) {
-    return threads.scheduleWithFixedDelay(
-        () -> Replicator.logged(task), millis, millis, TimeUnit.MILLISECONDS);
   }
 
   // ---- calls of the nodes
@@ -145,15 +142,21 @@ public final class HeldJournals implements AutoCloseable {
     return reply.build();
   }
 
-  private synchronized HeldJournal open(NodeId node, long id) {
-    HeldJournal known = journals.get(id);
-    if (known != null) {
-      return known; // the call was repeated
+  private HeldJournal open(NodeId node, long id) {
+    opening.lock();
+    try {
+      HeldJournal known = journals.get(id);
+      return known != null ? known : make(node, id); // the call may be repeated
+    } finally {
+      opening.unlock();
     }
+  }
+
+  private HeldJournal make(NodeId node, long id) {
     if (id <= 0 || node.value() <= 0) {
       throw new FsException(Errno.EINVAL, "a journal needs a node and an id");
     }
-    if (threads.isShutdown() || !hasRoom()) {
+    if (closed || !hasRoom()) {
       throw new FsException(Errno.ENOSPC, "this host has no room for backups");
     }
     Path file = directory.resolve(MemoryDirectory.heldJournal(node, id));
@@ -177,7 +180,7 @@ public final class HeldJournals implements AutoCloseable {
     if (journal != null) {
       journal.fence();
       if (needless) {
-        journal.sent();
+        journal.markSent();
         finish(journal);
       }
     }
@@ -191,17 +194,14 @@ public final class HeldJournals implements AutoCloseable {
 
   private void applyAll() {
     for (HeldJournal journal : journals.values()) {
-      if (hasRoom()) {
-        journal.apply();
-      } else {
-        journal.fence();
-      }
+      logged(hasRoom() ? journal::apply : journal::fence);
     }
+    schedule();
   }
 
   private void finishAll() {
     for (HeldJournal journal : journals.values()) {
-      Replicator.logged(
+      logged(
           () -> {
             if (journal.silentNanos() > SILENT_NANOS || !service.isAlive(journal.node())) {
               journal.fence();
@@ -217,12 +217,11 @@ public final class HeldJournals implements AutoCloseable {
   private void finish(HeldJournal journal) {
     if (!journal.isSent()) {
       service.send(journal.node(), journal.id(), journal.commands());
-      journal.sent();
+      journal.markSent();
     }
     try {
       if (journal.deleteIfDone()) {
         journals.remove(journal.id());
-        schedule();
       }
     } catch (IOException e) {
       throw new FsException(Errno.EIO, "a journal was not deleted: " + e.getMessage(), e);
@@ -254,16 +253,14 @@ public final class HeldJournals implements AutoCloseable {
   /** Applies all journals, and leaves them to the next process. */
   @Override
   public void close() {
-    synchronized (this) {
-      threads.shutdownNow();
-    }
+    closed = true;
+    applier.close();
+    finisher.close();
+    opening.lock();
     try {
-      if (!threads.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("journals are still being sent");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+      journals.values().forEach(HeldJournal::leave);
+    } finally {
+      opening.unlock();
     }
-    journals.values().forEach(HeldJournal::leave);
   }
 }

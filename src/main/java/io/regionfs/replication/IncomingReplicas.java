@@ -37,8 +37,14 @@ public final class IncomingReplicas {
     if (journals == null) {
       throw new FsException(Errno.EOPNOTSUPP, "this host takes no journals");
     }
-    replicator.start();
-    return journals.answer(call);
+    HomeReply reply = journals.answer(call);
+    replicator.watch();
+    return reply;
+  }
+
+  /** Whether this host has backups of files, or a journal that may make some. */
+  boolean hasAny() {
+    return holdsJournals() || !memory.heldCopies().all().isEmpty();
   }
 
   /** Makes the backups here current. To be called before anybody asks whether there is one. */
@@ -60,6 +66,11 @@ public final class IncomingReplicas {
     }
   }
 
+  /** If not, {@link #catchUp()} has nothing to do, and does not wait. */
+  public boolean holdsJournals() {
+    return journals != null && !journals.isEmpty();
+  }
+
   /** As {@link HeldJournals#holdsBack}. */
   boolean isHeldBack(InodeId inode, long number) {
     return journals != null && journals.holdsBack(inode, number);
@@ -69,11 +80,11 @@ public final class IncomingReplicas {
   public void makeBackup(InodeId inode, long number, NodeId primary) {
     LentRegion stale = memory.findOrNull(inode);
     BackupReplicas held = memory.heldCopies();
-    if (stale != null || held.isOfAnother(inode, primary) || held.isReplacingHome(inode)) {
+    if (stale != null || held.isOfAnother(inode, primary) || held.isCandidate(inode)) {
       requirePrimary(inode, primary);
     }
     memory.makeBackup(inode, number, primary, stale);
-    replicator.start();
+    replicator.watch();
   }
 
   /** As {@link io.regionfs.data.Regions#beginPart}. */
@@ -88,7 +99,7 @@ public final class IncomingReplicas {
       throw new FsException(Errno.ESTALE, "the layout of file " + inode + " has changed");
     }
     memory.beginPart(inode, number, ask.getLayoutVersion(), ask.getBytes());
-    replicator.start();
+    replicator.watch();
   }
 
   /** Fills a range of a backup. Its lock keeps it from being dropped or emptied meanwhile. */
@@ -106,7 +117,7 @@ public final class IncomingReplicas {
   /** As {@link BackupReplicas#adopt}. */
   public CopyAdopted adoptBackup(InodeId inode, long number, NodeId primary, long size) {
     requirePrimary(inode, primary);
-    replicator.start();
+    replicator.watch();
     return memory.heldCopies().adopt(inode, number, primary, size);
   }
 

@@ -1,8 +1,7 @@
 package io.regionfs.replication;
 
-import static io.regionfs.replication.Replicator.logged;
+import static io.regionfs.replication.BackgroundWork.logged;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.FileLayouts;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -13,18 +12,15 @@ import io.regionfs.proto.FileGroup;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileLayout;
 import io.regionfs.store.LentMemory;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.DeferredTask;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,16 +45,16 @@ public final class Inventory implements AutoCloseable {
   private final Replicator replicator;
   private final BackupHosts hosts;
   private final NodeId self;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("inventory"));
+  private final DeferredTask next;
 
   /** The files that were listed here, and were not here, at the last comparison. */
   private volatile Map<InodeId, FileLayout> lost = new ConcurrentHashMap<>();
 
-  @GuardedBy("this")
-  private @Nullable Future<?> next;
+  /** The pause before the next comparison. */
+  private volatile long pauseMillis = FIRST_PAUSE_MILLIS;
 
   Inventory(LentMemory memory, Replicator replicator, BackupHosts hosts) {
+    this.next = new DeferredTask(memory.environment(), "inventory", this::takeAndReport);
     this.memory = memory;
     this.replicator = replicator;
     this.hosts = hosts;
@@ -67,7 +63,7 @@ public final class Inventory implements AutoCloseable {
 
   /** Takes the first inventory. To be called once, after {@link Replicator#recover}. */
   public void take() {
-    take(FIRST_PAUSE_MILLIS);
+    takeAndReport();
     if (!lost.isEmpty()) {
       LOG.warn("This host has lost its bytes, or its copies, of {} files", lost.size());
     }
@@ -75,22 +71,12 @@ public final class Inventory implements AutoCloseable {
 
   /** Takes another one in the background, because this host may have missed changes. */
   public void takeSoon() {
-    takeAfter(0);
+    pauseMillis = 0;
+    next.runWithin(Duration.ZERO);
   }
 
-  private synchronized void takeAfter(long pauseMillis) {
-    if (next != null) {
-      next.cancel(false);
-    }
-    try {
-      next = thread.schedule(() -> take(pauseMillis), pauseMillis, TimeUnit.MILLISECONDS);
-    } catch (RejectedExecutionException e) {
-      LOG.debug("this host is leaving", e);
-    }
-  }
-
-  private void take(long lastPauseMillis) {
-    long start = System.nanoTime();
+  private void takeAndReport() {
+    long start = memory.environment().nanos();
     boolean changed = false;
     try {
       Map<InodeId, FileLayout> found = compare();
@@ -104,9 +90,11 @@ public final class Inventory implements AutoCloseable {
     } catch (FsException e) {
       LOG.warn("What this host has lost is not known yet: {}", e.getMessage());
     }
-    long pause = changed ? 0 : Math.min(2 * lastPauseMillis, LONGEST_PAUSE_MILLIS);
-    long took = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start);
-    takeAfter(Math.max(Math.max(FIRST_PAUSE_MILLIS, pause), IDLE_FACTOR * took));
+    long pause = changed ? 0 : Math.min(2 * pauseMillis, LONGEST_PAUSE_MILLIS);
+    long took = TimeUnit.NANOSECONDS.toMillis(memory.environment().nanos() - start);
+    pause = Math.max(Math.max(FIRST_PAUSE_MILLIS, pause), IDLE_FACTOR * took);
+    pauseMillis = pause;
+    next.runWithin(Duration.ofMillis(pause));
   }
 
   private Map<InodeId, FileLayout> compare() {
@@ -163,7 +151,7 @@ public final class Inventory implements AutoCloseable {
 
   /** Counts the files that are listed at this host, and of which it has no bytes. */
   public List<FileGroup> lost() {
-    Map<FileLayout, Long> counts = new HashMap<>();
+    Map<FileLayout, Long> counts = new LinkedHashMap<>();
     lost.forEach(
         (inode, layout) -> {
           if (!memory.hasBytesOf(inode)) {
@@ -177,6 +165,6 @@ public final class Inventory implements AutoCloseable {
 
   @Override
   public void close() {
-    thread.shutdownNow();
+    next.close();
   }
 }

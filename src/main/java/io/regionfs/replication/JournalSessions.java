@@ -16,15 +16,13 @@ import io.regionfs.proto.JournalRecord;
 import io.regionfs.proto.Ping;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -38,16 +36,19 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
   /** A host that has refused a journal, or was silent, is not asked again for so long. */
   private static final long AVOIDED_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+  private final Environment environment;
   private final LentMemory memory;
   private final Replicator replicator;
   private final RemoteRegions others;
   private final FileHomes homes;
 
-  /** Since when each host is avoided, by System.nanoTime. */
+  /** Since when each host is avoided. */
   private final Map<NodeId, Long> avoided = new ConcurrentHashMap<>();
 
-  private final ExecutorService closer =
-      Executors.newCachedThreadPool(DaemonThreads.numbered("journal-close"));
+  private final BackgroundWork closer;
+
+  /** Completes when the hosts of all closed sessions have been told. */
+  private volatile CompletableFuture<Void> told = CompletableFuture.completedFuture(null);
 
   /**
    * The caller closes all arguments, after this object.
@@ -55,6 +56,8 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
    * @param others gives up a host after a few seconds
    */
   public JournalSessions(LentMemory memory, Replicator replicator, RemoteRegions others) {
+    this.environment = memory.environment();
+    this.closer = new BackgroundWork(environment, "journal-close", Integer.MAX_VALUE);
     this.memory = memory;
     this.others = others;
     this.replicator = replicator;
@@ -63,15 +66,15 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
 
   @Override
   public @Nullable Session open(int hosts) {
-    long id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
-    avoided.values().removeIf(since -> System.nanoTime() - since > AVOIDED_NANOS);
+    long id = environment.random().nextLong(1, Long.MAX_VALUE);
+    avoided.values().removeIf(since -> environment.nanos() - since > AVOIDED_NANOS);
     List<JournalWriter> writers = new ArrayList<>();
     for (NodeId host : candidates()) {
       if (writers.size() < hosts) {
         openAt(host, id, writers);
       }
     }
-    return writers.isEmpty() ? null : new Rings(id, writers);
+    return writers.isEmpty() ? null : new OpenSession(id, writers);
   }
 
   /** The best one first. */
@@ -92,7 +95,7 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
       Uninterrupted.run(() -> writers.add(new JournalWriter(others, homes.self(), host, id)));
     } catch (FsException e) {
       LOG.debug("Node {} takes no copy of the journal: {}", host, e.getMessage());
-      avoided.put(host, System.nanoTime());
+      avoided.put(host, environment.nanos());
     }
   }
 
@@ -116,12 +119,12 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
     return all;
   }
 
-  private final class Rings implements Session {
+  private final class OpenSession implements Session {
     private final long id;
     private final List<JournalWriter> writers;
     private final List<NodeId> hosts;
 
-    Rings(long id, List<JournalWriter> writers) {
+    OpenSession(long id, List<JournalWriter> writers) {
       this.id = id;
       this.writers = writers;
       this.hosts = writers.stream().map(JournalWriter::host).toList();
@@ -153,7 +156,8 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
       List<Backup> backups = new ArrayList<>();
       for (JournalWriter writer : writers.subList(0, backupsOf(file))) {
         JournaledBackup backup =
-            new JournaledBackup(region.slot(), file.mtime(), writer, opener(file.inode(), writer));
+            new JournaledBackup(
+                environment, region.slot(), file.mtime(), writer, opener(file.inode(), writer));
         backups.add(new Backup(writer.host(), id, backup, 0));
       }
       replicator.beginInSync(region, file, backups);
@@ -189,10 +193,10 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
     }
 
     @Override
-    public boolean flush() {
+    public boolean sendAdded() {
       boolean all = true;
       for (JournalWriter writer : writers) {
-        all &= writer.flush();
+        all &= writer.sendAdded();
       }
       return all;
     }
@@ -211,25 +215,27 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
     public void close(boolean needless) {
       for (JournalWriter writer : writers) {
         writer.end();
-        try {
-          closer.execute(() -> writer.close(needless, true));
-        } catch (RejectedExecutionException e) {
+        if (closer.isClosed()) {
           writer.close(needless, false);
+        } else {
+          closeLater(writer, needless);
         }
       }
     }
   }
 
+  private synchronized void closeLater(JournalWriter writer, boolean needless) {
+    told = CompletableFuture.allOf(told, closer.start(() -> writer.close(needless, true)));
+  }
+
   /** Waits until the hosts of closed sessions have been told. */
   @Override
   public void close() {
-    closer.shutdown();
     try {
-      if (!closer.awaitTermination(1, TimeUnit.SECONDS)) {
-        closer.shutdownNow();
-      }
+      boolean unused = environment.await(told, Duration.ofSeconds(1));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+    closer.close();
   }
 }

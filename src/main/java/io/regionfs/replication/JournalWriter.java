@@ -12,13 +12,20 @@ import io.regionfs.proto.Ping;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.concurrent.locks.Lock;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Writes this node's journal into the {@link JournalRing} at one backup host. Records are added
- * without waiting, and leave together with the next flush. The first failure ends the writer. Safe
- * for use by many threads.
+ * without waiting, and leave together with the next {@link #sendAdded}. Safe for use by many
+ * threads.
+ *
+ * <pre>
+ * from   to      when
+ * open   ended   a transfer has failed, the ring is full, or the session is closed
+ * ended  fenced  the host has said that no record can arrive any more
+ * </pre>
  */
 final class JournalWriter {
   private static final Logger LOG = LoggerFactory.getLogger(JournalWriter.class);
@@ -32,14 +39,14 @@ final class JournalWriter {
   private final long id;
 
   /** Held during transfers and calls. Comes before the monitor of this object. */
-  private final Object sending = new Object();
+  private final Lock sending;
 
   @GuardedBy("sending")
   private final RemoteRing ring;
 
-  /** The records before this position have arrived. */
+  /** The host has the records before this position. */
   @GuardedBy("sending")
-  private long flushed;
+  private long arrived;
 
   /** The host needs no record before this position. */
   @GuardedBy("sending")
@@ -71,6 +78,7 @@ final class JournalWriter {
    * @throws FsException if the host is away, has no room, or is too old
    */
   JournalWriter(RemoteRegions others, NodeId self, NodeId host, long id) {
+    this.sending = others.environment().newLock();
     this.others = others;
     this.self = self;
     this.host = host;
@@ -91,7 +99,7 @@ final class JournalWriter {
     return ended;
   }
 
-  /** Adds a record with a command. Returns whether it is time to flush. */
+  /** Adds a record with a command. Returns whether it is time to send. */
   synchronized boolean addCommand(JournalRecord.Builder record) {
     uncommitted.add(new Uncommitted(record.getCommand().getFirst(), end));
     add(record.setCommitted(committed).build());
@@ -110,7 +118,7 @@ final class JournalWriter {
       }
       add(change);
     }
-    return flush();
+    return sendAdded();
   }
 
   @GuardedBy("this")
@@ -133,13 +141,14 @@ final class JournalWriter {
   }
 
   /** Returns true when the host has all records that were added. */
-  boolean flush() {
+  boolean sendAdded() {
     long needed;
     synchronized (this) {
       needed = end;
     }
-    synchronized (sending) {
-      if (flushed < needed && !ended) {
+    sending.lock();
+    try {
+      if (arrived < needed && !ended) {
         try {
           send(takeWaiting());
         } catch (FsException e) {
@@ -147,7 +156,9 @@ final class JournalWriter {
           ended = true;
         }
       }
-      return flushed >= needed;
+      return arrived >= needed;
+    } finally {
+      sending.unlock();
     }
   }
 
@@ -159,19 +170,17 @@ final class JournalWriter {
 
   @GuardedBy("sending")
   private void send(byte[] bytes) {
-    long next = flushed + bytes.length;
+    long next = arrived + bytes.length;
     if (next - kept > JournalRing.RING_BYTES) {
-      HomeCall trim = call(JournalCall.newBuilder().setTrim(Math.min(flushed, firstUncommitted())));
-      long[] answer = {0};
-      Uninterrupted.run(() -> answer[0] = others.ask(host, trim).getOffset());
-      kept = answer[0];
+      HomeCall trim = call(JournalCall.newBuilder().setTrim(Math.min(arrived, firstUncommitted())));
+      kept = Uninterrupted.get(() -> others.ask(host, trim)).getOffset();
     }
     if (next - kept > JournalRing.RING_BYTES) {
       LOG.info("The journal's ring at node {} is full", host);
       ended = true;
     } else {
-      ring.write(flushed, bytes);
-      flushed = next;
+      ring.write(arrived, bytes);
+      arrived = next;
     }
   }
 
@@ -182,7 +191,7 @@ final class JournalWriter {
    * @throws FsException if the host is away
    */
   void settle() {
-    if (!fenced && !flush()) {
+    if (!fenced && !sendAdded()) {
       fence(false);
     }
   }
@@ -204,11 +213,14 @@ final class JournalWriter {
    * @param tell whether to tell the host, which otherwise finds out by itself
    */
   void close(boolean needless, boolean tell) {
-    synchronized (sending) {
+    sending.lock();
+    try {
       ring.close();
+    } finally {
+      sending.unlock();
     }
     if (tell) {
-      Replicator.logged(() -> fence(needless));
+      BackgroundWork.logged(() -> fence(needless));
     }
   }
 }

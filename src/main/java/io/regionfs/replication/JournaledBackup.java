@@ -1,6 +1,5 @@
 package io.regionfs.replication;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.data.Extension;
 import io.regionfs.data.PageRuns;
@@ -13,6 +12,7 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.JournalRecord;
 import io.regionfs.store.RegionSlot;
+import io.regionfs.threads.Environment;
 import java.time.Instant;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -24,11 +24,14 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Anything else goes to the backup directly, and from then on everything does. That begins with
  * a call, before which the host applies the ring. So the backup gets all changes in their order.
+ *
+ * <p>Used only while the primary holds the order of changes.
  */
 final class JournaledBackup implements Region {
   /** A file is small while nothing is written beyond this offset. */
   static final int SMALL_BYTES = 64 << 10;
 
+  private final Environment environment;
   private final long inode;
 
   /** At the primary, which makes each change after its backups. */
@@ -37,21 +40,23 @@ final class JournaledBackup implements Region {
   private final Supplier<Region> opener;
 
   /** Null as soon as the backup is reached directly. */
-  @GuardedBy("this")
   private @Nullable JournalWriter journal;
 
-  @GuardedBy("this")
   private @Nullable Region direct;
 
   /** The modification time of the backup, while that is the one with which the file was made. */
-  @GuardedBy("this")
   private @Nullable Instant created;
 
   /**
    * @param opener opens the backup for direct use
    */
   JournaledBackup(
-      RegionSlot slot, Instant created, JournalWriter journal, Supplier<Region> opener) {
+      Environment environment,
+      RegionSlot slot,
+      Instant created,
+      JournalWriter journal,
+      Supplier<Region> opener) {
+    this.environment = environment;
     this.inode = slot.inode().value();
     this.slot = slot;
     this.created = created;
@@ -60,9 +65,9 @@ final class JournaledBackup implements Region {
   }
 
   /** Returns false if the change has to be made directly. */
-  private synchronized boolean isJournaled(JournalRecord.Builder change) {
+  private boolean tryJournal(JournalRecord.Builder change) {
     created = null;
-    Instant now = Instant.now();
+    Instant now = environment.timeOfDay();
     Instant last = slot.stat().ctime();
     change.setInode(inode).setCtime(Messages.time(now.isAfter(last) ? now : last));
     if (!change.hasMtime()) {
@@ -71,7 +76,7 @@ final class JournaledBackup implements Region {
     return journal != null && journal.write(change.build());
   }
 
-  private synchronized boolean staysSmall(long offset, int length) {
+  private boolean staysSmall(long offset, int length) {
     return journal != null && offset + length <= SMALL_BYTES;
   }
 
@@ -82,7 +87,7 @@ final class JournaledBackup implements Region {
     }
   }
 
-  private synchronized Region direct() {
+  private Region direct() {
     if (journal != null) {
       journal.settle();
       journal = null;
@@ -105,7 +110,7 @@ final class JournaledBackup implements Region {
   @Override
   public void write(long offset, TransferBuffer source, int position, int length) {
     if (!staysSmall(offset, length)
-        || !isJournaled(data(offset, source.address() + position, length))) {
+        || !tryJournal(data(offset, source.address() + position, length))) {
       direct().write(offset, source, position, length);
     }
   }
@@ -121,22 +126,22 @@ final class JournaledBackup implements Region {
     long end = slot.size();
     return id != 0
             && staysSmall(end, length)
-            && isJournaled(data(end, source.address() + position, length).setAppend(id))
+            && tryJournal(data(end, source.address() + position, length).setAppend(id))
         ? end
         : direct().append(source, position, length, id);
   }
 
   @Override
   public void truncate(long size) {
-    if (!isJournaled(JournalRecord.newBuilder().setSize(size))) {
+    if (!tryJournal(JournalRecord.newBuilder().setSize(size))) {
       direct().truncate(size);
     }
   }
 
   @Override
-  public synchronized void setModified(Instant mtime) {
+  public void setModified(Instant mtime) {
     if (!mtime.equals(created)
-        && !isJournaled(JournalRecord.newBuilder().setMtime(Messages.time(mtime)))) {
+        && !tryJournal(JournalRecord.newBuilder().setMtime(Messages.time(mtime)))) {
       direct().setModified(mtime);
     }
   }
@@ -197,7 +202,7 @@ final class JournaledBackup implements Region {
   }
 
   @Override
-  public synchronized void close() {
+  public void close() {
     if (direct != null) {
       direct.close();
     }

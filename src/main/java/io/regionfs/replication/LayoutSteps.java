@@ -6,6 +6,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.model.StaleLayoutException;
 import java.util.List;
@@ -51,13 +52,20 @@ record LayoutSteps(FileHomes homes) {
    * The primary says which backups are in sync, and drops all that it does not have any more.
    *
    * @param backups all that it has, in sync or not
+   * @throws NotPrimaryException instead of ESTALE. This step is a part of a program's change, which
+   *     is then repeated at the new primary.
    */
   void setBackups(InodeId inode, List<NodeId> inSync, List<NodeId> backups) {
     var unused =
         update(
             inode,
             false,
-            layout -> asPrimary(layout, part -> syncingOnly(backups, part.withInSync(inSync))));
+            layout -> {
+              if (!isPrimaryIn(layout)) {
+                throw new NotPrimaryException(inode, layout.version());
+              }
+              return asPrimary(layout, part -> syncingOnly(backups, part.withInSync(inSync)));
+            });
   }
 
   /**

@@ -14,10 +14,10 @@ import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HandOverStep;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.TakeOverProgress;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
-import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,6 +26,16 @@ import org.slf4j.LoggerFactory;
  * Moves one replica of a part to this host: the part's primary adds a backup here and syncs it.
  * Then it promotes the backup, or drops the one that is to move. So the part never has fewer
  * replicas than before, and programs go on writing.
+ *
+ * <pre>
+ * from       to         when
+ * waiting    syncing    the earlier move of the file to this host has ended
+ * syncing    promoting  all backups are filled, and the primary moves
+ * syncing    replacing  all backups are filled, and a backup moves
+ * either     done       the primary has changed the layout, or this host has replaced it
+ * any step   syncing    the layout has changed, or the primary is silent and this host is in sync
+ * any step   failed     another error, or too many of those; the primary drops the added backup
+ * </pre>
  */
 final class Migration {
   private static final Logger LOG = LoggerFactory.getLogger(Migration.class);
@@ -39,12 +49,14 @@ final class Migration {
   /** In this time a silent primary answers again, or loses its lease. */
   private static final long SILENT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final Duration PAUSE = Duration.ofMillis(100);
 
+  private final Environment environment;
   private final InodeId inode;
   private final NodeId from;
   private final Replicator replicator;
   private final FileHomes homes;
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
   private volatile TakeOverProgress progress = TakeOverProgress.getDefaultInstance();
   private volatile boolean throttled;
@@ -56,6 +68,7 @@ final class Migration {
    * @param from the part's primary, or the host whose backup moves
    */
   Migration(InodeId inode, NodeId from, Replicator replicator) {
+    this.environment = replicator.hosts().environment();
     this.inode = inode;
     this.from = from;
     this.replicator = replicator;
@@ -72,17 +85,19 @@ final class Migration {
   }
 
   /**
-   * @param arriving the files that are moving to this host. Two parts of one would share a region
+   * @param earlier the last move of the file to this host, which may go on after its command has
+   *     ended. Two parts of a file would share a region
    */
-  void run(Set<InodeId> arriving) {
+  void run(@Nullable Migration earlier) {
     TakeOverProgress.Builder result = TakeOverProgress.newBuilder().setFinished(true);
-    boolean alone = awaitTurn(arriving);
     try {
-      if (!alone) {
-        throw new FsException(Errno.EINTR, "the target is being unmounted");
+      if (earlier != null) {
+        environment.await(earlier.ended);
       }
       long size = migrate();
       result.setSize(size).setCopied(size);
+    } catch (InterruptedException e) {
+      result.setErrno(Errno.EINTR.code()).setDetail("the target is being unmounted");
     } catch (FsException e) {
       LOG.info("region {} stays at node {}: {}", inode, from, e.getMessage());
       result.setErrno(e.errno().code()).setDetail(e.detail());
@@ -91,22 +106,9 @@ final class Migration {
       LOG.error("region {} was not taken over from node {}", inode, from, e);
       result.setErrno(Errno.EIO.code()).setDetail("the new home failed; its log says why");
     } finally {
-      if (alone) {
-        arriving.remove(inode);
-      }
+      ended.complete(null);
     }
     progress = result.build();
-  }
-
-  /** An earlier move of the file goes on after its command has ended. False: interrupted. */
-  private boolean awaitTurn(Set<InodeId> arriving) {
-    while (!arriving.add(inode)) {
-      if (Thread.currentThread().isInterrupted()) {
-        return false;
-      }
-      LockSupport.parkNanos(PAUSE_NANOS);
-    }
-    return true;
   }
 
   /** Returns how many of the file's bytes belong to the part. */
@@ -124,11 +126,11 @@ final class Migration {
             throw e;
           }
         } else {
-          silentSince = silentSince == 0 ? System.nanoTime() : silentSince;
-          if (!promotes || !mayStillArrive(e) || System.nanoTime() - silentSince > SILENT_NANOS) {
+          silentSince = silentSince == 0 ? environment.nanos() : silentSince;
+          if (!promotes || !mayStillArrive(e) || environment.nanos() - silentSince > SILENT_NANOS) {
             throw e;
           }
-          LockSupport.parkNanos(PAUSE_NANOS);
+          new Throttle(environment).pause(PAUSE);
         }
         LOG.debug("the move of region {} is tried again", inode, e);
       }
@@ -182,7 +184,7 @@ final class Migration {
   }
 
   private long sync(NodeId source) {
-    Throttle throttle = new Throttle();
+    Throttle throttle = new Throttle(environment);
     for (long copied = 0; ; ) {
       TakeOverProgress now = ask(source, step(HandOverStep.HAND_OVER_STEP_SYNC)).getTakeOver();
       progress = now.toBuilder().setFinished(false).build();
@@ -208,7 +210,7 @@ final class Migration {
     NodeId source = primary;
     if (source != null) {
       // Without this call, the primary drops the backup after a few seconds.
-      Replicator.logged(
+      BackgroundWork.logged(
           () -> {
             var unused = ask(source, step(HandOverStep.HAND_OVER_STEP_ABORT));
           });

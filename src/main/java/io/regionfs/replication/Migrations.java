@@ -18,14 +18,9 @@ import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
-import io.regionfs.threads.DaemonThreads;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -47,14 +42,16 @@ public final class Migrations implements AutoCloseable {
   private final Replicator replicator;
   private final FileHomes homes;
   private final LayoutSteps steps;
-  private final ExecutorService executor =
-      Executors.newFixedThreadPool(THREADS, DaemonThreads.numbered("region-move"));
-  private final Set<InodeId> arriving = ConcurrentHashMap.newKeySet();
+  private final BackgroundWork moves;
+
+  /** The latest move of each file that is moving to this host. */
+  private final Map<InodeId, Migration> arriving = new ConcurrentHashMap<>();
 
   @GuardedBy("this")
   private final Map<Long, Migration> byTicket = new HashMap<>();
 
   Migrations(LentMemory memory, Replicator replicator, FileHomes homes) {
+    this.moves = new BackgroundWork(memory.environment(), "region-move", THREADS);
     this.memory = memory;
     this.replicator = replicator;
     this.homes = homes;
@@ -70,7 +67,9 @@ public final class Migrations implements AutoCloseable {
       }
       Migration begun = new Migration(inode, new NodeId(ask.getFrom()), replicator);
       byTicket.put(ask.getTicket(), begun);
-      executor.execute(() -> begun.run(arriving));
+      Migration earlier = arriving.put(inode, begun);
+      var unused =
+          moves.start(() -> begun.run(earlier)).thenRun(() -> arriving.remove(inode, begun));
       migration = begun;
     }
     migration.throttle(ask.getThrottled());
@@ -134,6 +133,7 @@ public final class Migrations implements AutoCloseable {
           }
           if (now.roleOf(homes.self()) == ReplicaSet.Role.IN_SYNC) {
             memory.demote(inode, region, now.version());
+            replicator.watch();
           } else {
             memory.abandon(inode, region, now.version());
           }
@@ -145,13 +145,6 @@ public final class Migrations implements AutoCloseable {
   /** Gives up the moves to this host. */
   @Override
   public void close() {
-    executor.shutdownNow();
-    try {
-      if (!executor.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("a region is still being copied");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    moves.close();
   }
 }

@@ -21,7 +21,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -34,22 +34,39 @@ import org.slf4j.LoggerFactory;
  * the backups and then here. So whatever anybody has read here, each backup has too, and all
  * backups get the changes in the same order.
  *
- * <p>A backup is <em>in sync</em> if the metadata service knows that it has everything. Only then
- * may it replace this primary. If a backup cannot be changed, the service hears that it is not in
- * sync any more before the change is acknowledged.
+ * <p>If a {@link Backup} cannot be changed, the service hears that it is not in sync any more
+ * before the change is acknowledged.
+ *
+ * <pre>
+ * from      to        when
+ * (new)     serving   the region should have backups or is about to move, and this node has a lease
+ * (new)     in doubt  the region is of a former primary or process
+ * serving   in doubt  this node's lease has run out; calls get EAGAIN, and exposures end
+ * in doubt  serving   the lease is valid: it is the same one, or the layout still names this host
+ * in doubt  ended     the layout names another primary; the region is freed
+ * serving   ended     no backup is wanted any more, the region has moved, or the file is gone
+ * </pre>
+ *
+ * Before each change, a serving primary adopts {@link InheritedBackups}, recalls the write lease,
+ * and tells the service which backups are in sync, as far as any of that is left to do.
  */
 public final class PrimaryReplica implements ChangeOrder {
   private static final Logger LOG = LoggerFactory.getLogger(PrimaryReplica.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
 
-  /** Nobody uses a region with this lease before {@link #isStillPrimary} has asked the service. */
+  /** Nobody uses a region with this lease before {@link #confirmPrimary} has asked the service. */
   static final long UNKNOWN_LEASE = Long.MIN_VALUE;
 
   private final InodeId inode;
   private final LentRegion region;
   private final BackupHosts hosts;
 
-  private final ReentrantLock order = new ReentrantLock(true);
+  /** Fair, so that a resync does not keep writers waiting. */
+  private final Lock order;
+
+  /** The thread that holds {@link #order} for a change. Others may see an old value. */
+  private @Nullable Thread changer;
+
   private final WriteLeaseHolder writer;
   private final Resync resync;
   private final InheritedBackups inherited;
@@ -64,10 +81,10 @@ public final class PrimaryReplica implements ChangeOrder {
   private final List<Backup> backups = new CopyOnWriteArrayList<>();
 
   /** Whether the metadata service knows which backups are in sync. Guarded by {@link #order}. */
-  private boolean told;
+  private boolean reported;
 
   /** Whether the metadata service has ever heard of backups, so that it knows the file. */
-  private volatile boolean everTold;
+  private volatile boolean everReported;
 
   /** As {@link FileHomes#lease}, when this host was known to be the primary. */
   private volatile long lease;
@@ -80,6 +97,7 @@ public final class PrimaryReplica implements ChangeOrder {
     this.hosts = hosts;
     this.wanted = wanted;
     this.lease = lease;
+    this.order = hosts.environment().newFairLock();
     this.writer = new WriteLeaseHolder(inode, region, hosts, this);
     this.resync = new Resync(inode, region, this, hosts);
     this.inherited = new InheritedBackups(inode, region, this, hosts);
@@ -93,7 +111,7 @@ public final class PrimaryReplica implements ChangeOrder {
   /** As {@link InheritedBackups#add}. To be called before anybody uses the region. */
   void inherit(Layout layout, boolean areEqual) {
     inherited.add(layout, areEqual);
-    everTold = true;
+    everReported = true;
   }
 
   /** Takes backups that the service lists as in sync. The region must be empty and unused. */
@@ -103,8 +121,8 @@ public final class PrimaryReplica implements ChangeOrder {
       hosts.uses(backup.host());
     }
     this.backups.addAll(backups);
-    told = true;
-    everTold = true;
+    reported = true;
+    everReported = true;
   }
 
   LentRegion region() {
@@ -162,7 +180,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   /** Whether this thread may change the region. */
   boolean isChangedByThisThread() {
-    return order.isHeldByCurrentThread() || writer.isCalledByThisThread();
+    return Thread.currentThread().equals(changer) || writer.isCalledByThisThread();
   }
 
   boolean isComplete() {
@@ -176,7 +194,7 @@ public final class PrimaryReplica implements ChangeOrder {
     for (Backup backup : backups) {
       if (backup.host().equals(host)) {
         backup.doubt();
-        hosts.incomplete(inode);
+        hosts.markIncomplete(inode);
       }
     }
   }
@@ -188,7 +206,7 @@ public final class PrimaryReplica implements ChangeOrder {
     }
     try {
       return !inherited.areAdopted()
-          || !told
+          || !reported
           || backups.stream().anyMatch(backup -> backup.host().equals(host));
     } finally {
       order.unlock();
@@ -214,11 +232,10 @@ public final class PrimaryReplica implements ChangeOrder {
    *
    * @return false if another host is
    */
-  boolean isStillPrimary() {
+  boolean confirmPrimary() {
     long now = hosts.homes().lease();
     if (now < 0) {
-      region.role().setInDoubt(true);
-      region.withdraw(); // other hosts may not read here either
+      doubtPrimary();
       return true;
     }
     if (now != lease) {
@@ -230,7 +247,7 @@ public final class PrimaryReplica implements ChangeOrder {
         doubtUnlisted(hosts.steps().ownPart(layout));
       } catch (FsException e) {
         if (e.errno() == Errno.ENOENT) {
-          return !everTold; // else the file is gone
+          return !everReported; // else the file is gone
         }
         throw e;
       }
@@ -238,6 +255,12 @@ public final class PrimaryReplica implements ChangeOrder {
     }
     region.role().setInDoubt(false);
     return true;
+  }
+
+  /** Other hosts may not read here until {@link #confirmPrimary}. Makes no call. */
+  void doubtPrimary() {
+    region.role().setInDoubt(true);
+    region.withdraw();
   }
 
   /** A file that was salvaged from a refused journal has lost its backups from its layout. */
@@ -253,29 +276,33 @@ public final class PrimaryReplica implements ChangeOrder {
 
   /** Carries out a change that this primary makes itself. No other host has a write lease then. */
   <T> T inOrder(Supplier<T> change) {
-    return ordered(
+    return inOrderKeepingLease(
         () -> {
           inherited.adopt();
           writer.recall();
-          tell();
+          reportBackups();
           return change.get();
         });
   }
 
   /** As {@link #inOrder}, but another host may keep its write lease. */
-  <T> T ordered(Supplier<T> action) {
+  <T> T inOrderKeepingLease(Supplier<T> action) {
     try {
       order.lockInterruptibly();
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "interrupted while others change region " + inode, e);
     }
+    Thread outer = changer;
     try {
+      changer = Thread.currentThread();
+      hosts.markUnchecked(inode);
       requireHome();
       if (!isInUse()) {
         throw new FsException(Errno.EAGAIN, "region " + inode + " has no copies any more");
       }
       return action.get();
     } finally {
+      changer = outer;
       order.unlock();
     }
   }
@@ -294,16 +321,16 @@ public final class PrimaryReplica implements ChangeOrder {
   }
 
   /** Tells the metadata service which backups are in sync, if it does not know. */
-  void tell() {
-    if (!told) {
+  void reportBackups() {
+    if (!reported) {
       hosts
           .steps()
           .setBackups(
               inode,
               backups.stream().filter(Backup::isInSync).map(Backup::host).toList(),
               backups.stream().map(Backup::host).toList());
-      told = true;
-      everTold = true;
+      reported = true;
+      everReported = true;
     }
     dropGivenUp();
   }
@@ -338,7 +365,7 @@ public final class PrimaryReplica implements ChangeOrder {
       }
     }
     if (failed) {
-      tell();
+      reportBackups();
     }
   }
 
@@ -352,11 +379,11 @@ public final class PrimaryReplica implements ChangeOrder {
   void giveUp(List<Backup> some) {
     for (Backup backup : some) {
       backups.remove(backup);
-      told = false;
+      reported = false;
       backup.region().close();
       givenUp.add(backup);
     }
-    hosts.incomplete(inode);
+    hosts.markIncomplete(inode);
   }
 
   /**
@@ -365,7 +392,7 @@ public final class PrimaryReplica implements ChangeOrder {
    */
   Backup add(NodeId host, Layout layout) {
     boolean listed = layout.hasSeveralParts() || region.slot().size() > Replicator.SMALL_BYTES;
-    hosts.incomplete(inode);
+    hosts.markIncomplete(inode);
     try {
       if (listed) {
         hosts.steps().addSyncing(inode, host);
@@ -374,7 +401,7 @@ public final class PrimaryReplica implements ChangeOrder {
       backups.add(backup);
       return backup;
     } catch (FsException e) {
-      told &= !listed;
+      reported &= !listed;
       throw e;
     }
   }
@@ -383,9 +410,9 @@ public final class PrimaryReplica implements ChangeOrder {
   void completed(Backup backup) {
     boolean isNew = !backup.isInSync();
     backup.complete(region.slot().size());
-    told = false;
+    reported = false;
     try {
-      tell();
+      reportBackups();
     } catch (FsException e) {
       if (isNew) {
         giveUp(List.of(backup)); // or every change would fail in the same way
@@ -436,7 +463,7 @@ public final class PrimaryReplica implements ChangeOrder {
         giveUp(backup, e);
       }
     }
-    tell();
+    reportBackups();
   }
 
   private void writeBackups(long offset, long length, MemoryBytes.Source source) {
@@ -631,7 +658,7 @@ public final class PrimaryReplica implements ChangeOrder {
         () -> {
           if (!resync.isMoving()) {
             giveUp(List.copyOf(backups));
-            tell();
+            reportBackups();
             region.role().endBackups();
             region.changes().order(null);
           }

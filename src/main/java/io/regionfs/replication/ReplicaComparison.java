@@ -7,7 +7,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.store.LentRegion;
 import java.util.Arrays;
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import org.slf4j.Logger;
@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
 
 /** Compares a region of this host with its backups. */
 record ReplicaComparison(
-    InodeId inode, LentRegion region, PrimaryReplica synced, BackupHosts hosts) {
+    InodeId inode, LentRegion region, PrimaryReplica primary, BackupHosts hosts) {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaComparison.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
 
@@ -26,21 +26,21 @@ record ReplicaComparison(
    * @param length how many bytes to compare; holes of all replicas do not count
    */
   Compared compare(long from, long length) {
-    Set<Backup> different = new HashSet<>();
+    Set<Backup> different = new LinkedHashSet<>();
     long[] at = {from};
     hosts.withBuffer(
         buffer -> {
           for (long done = 0; done < length && at[0] >= 0; done += PIECE_BYTES) {
-            at[0] = synced.inOrder(() -> comparePiece(nextData(at[0]), buffer, different));
+            at[0] = primary.inOrder(() -> comparePiece(nextData(at[0]), buffer, different));
           }
         });
-    synced.inOrder(
+    primary.inOrder(
         () -> {
-          different.retainAll(synced.backups());
+          different.retainAll(primary.backups());
           if (!different.isEmpty()) {
             LOG.error("region {} differs from copies at other hosts; they are made anew", inode);
-            synced.giveUp(List.copyOf(different));
-            synced.tell();
+            primary.giveUp(List.copyOf(different));
+            primary.reportBackups();
           }
         });
     return new Compared(Math.max(0, at[0]), different.size());
@@ -58,8 +58,8 @@ record ReplicaComparison(
     long here = region.nextData(from);
     long[] nearest = {here < 0 ? size : here};
     if (nearest[0] > from) {
-      synced.at(
-          synced.backups().stream().filter(Backup::isFilled).toList(),
+      primary.at(
+          primary.backups().stream().filter(Backup::isFilled).toList(),
           one -> nearest[0] = Math.min(nearest[0], RegionCopy.next(one, from, false, size)));
     }
     return nearest[0];
@@ -68,9 +68,9 @@ record ReplicaComparison(
   /** Returns where the piece ends; −1 if the region ends within it. */
   private long comparePiece(long offset, TransferBuffer buffer, Set<Backup> different) {
     byte[] here = bytes(offset, buffer, region::read);
-    for (Backup backup : synced.backups()) {
+    for (Backup backup : primary.backups()) {
       if (backup.isFilled() && !different.contains(backup)) {
-        synced.at(
+        primary.at(
             List.of(backup),
             one -> {
               boolean equal = Arrays.equals(here, bytes(offset, buffer, one::read));

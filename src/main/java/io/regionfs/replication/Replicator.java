@@ -1,6 +1,7 @@
 package io.regionfs.replication;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
+import static io.regionfs.replication.BackgroundWork.logged;
+
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.Slot;
 import io.regionfs.model.Attributes;
@@ -16,17 +17,14 @@ import io.regionfs.proto.CopiesChecked;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.Role;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.DeferredTask;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -37,10 +35,16 @@ import org.slf4j.LoggerFactory;
 /**
  * Sees to it that regions have as many backups as they should: those of this host get new backups
  * for lost ones, and a backup here replaces a primary that has ended ({@link Failover}).
+ *
+ * <p>It looks when a region has changed, when a node has joined or ended, and when this node's
+ * lease has run out, and then once a period until nothing is left to do. While the host has
+ * replicas it also looks every {@link #AUDIT_PERIOD}, because a call that would have told it may
+ * have failed.
  */
 public final class Replicator implements LentMemory.Replication, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicator.class);
-  private static final long PERIOD_MILLIS = 250;
+  static final Duration PERIOD = Duration.ofMillis(250);
+  static final Duration AUDIT_PERIOD = Duration.ofSeconds(5);
 
   /** The backups of small regions are complete when {@link #keep} returns. */
   static final long SMALL_BYTES = 1 << 20;
@@ -61,33 +65,31 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   /** The undecided regions of the former process, until {@link #recover}. */
   private final Set<LentRegion> left = new HashSet<>();
 
-  private final RepairWorkers fanOut = new RepairWorkers();
+  private final BackgroundWork work;
+
+  private final DeferredTask watcher;
+
+  /** Apart from the watcher, which may be waiting for the service just when the lease runs out. */
+  private final DeferredTask leaseGuard;
+
+  /** Runs while a region is {@linkplain BackupHosts#markIncomplete incomplete}. */
+  private final DeferredTask filler;
+
+  /** One is held while a region gets its {@link PrimaryReplica}. */
+  private final InodeLocks beginning;
 
   /**
    * The regions of this host that should have backups, and how many hosts should have the bytes.
    */
   private final Map<InodeId, Integer> wanted = new ConcurrentHashMap<>();
 
-  private final ScheduledExecutorService timer =
-      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("copies"));
-
-  private final ScheduledExecutorService filler =
-      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("copy-fill"));
-
-  /**
-   * Asks primaries. A silent primary would keep the timer waiting, and a large region the filler.
-   */
-  private final ScheduledExecutorService asker =
-      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("copy-ask"));
-
-  @GuardedBy("this")
-  private boolean started;
-
   /** The regions that the last attempt has left with fewer backups than they should have. */
   private final Set<InodeId> lacking = ConcurrentHashMap.newKeySet();
 
   /** Whether a check has left a region that others may not use. It is checked again. */
   private final AtomicBoolean anyInDoubt = new AtomicBoolean();
+
+  private final AtomicBoolean clusterChanged = new AtomicBoolean();
 
   private long lease;
 
@@ -101,10 +103,16 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   /** The caller closes all arguments. */
   public Replicator(
       LentMemory memory, RemoteRegions others, FileHomes homes, @Nullable HeldJournals journals) {
+    this.work = new BackgroundWork(memory.environment(), "copy-repair", Integer.MAX_VALUE);
+    this.watcher = new DeferredTask(memory.environment(), "copies", this::lookAfterAll);
+    this.leaseGuard = new DeferredTask(memory.environment(), "copy-lease", this::guardLease);
+    this.filler = new DeferredTask(memory.environment(), "copy-fill", this::completeAll);
+    this.beginning = new InodeLocks(memory.environment());
     this.incoming = new IncomingReplicas(memory, this, homes, journals);
     this.memory = memory;
-    this.hosts = new BackupHosts(others, homes, memory::appends);
-    this.failover = new Failover(memory, this, hosts, fanOut);
+    this.hosts =
+        new BackupHosts(memory, others, homes, () -> filler.runWithin(PERIOD), this::watch);
+    this.failover = new Failover(memory, this, hosts, work);
     this.migrations = new Migrations(memory, this, homes);
     this.inventory = new Inventory(memory, this, hosts);
     memory.forEachRegion(
@@ -114,26 +122,25 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
           }
         });
     memory.replicateBy(this);
-    if (!memory.heldCopies().all().isEmpty() || (journals != null && !journals.isEmpty())) {
-      start();
+    homes.watch(this::onClusterChange);
+    onClusterChange();
+  }
+
+  private void onClusterChange() {
+    if (hasReplicas()) {
+      clusterChanged.set(true);
+      leaseGuard.runWithin(Duration.ZERO);
+      watcher.runWithin(Duration.ZERO);
     }
   }
 
-  /** Begins to look after backups: this host has one, or a region here should have some. */
-  @SuppressWarnings("FutureReturnValueIgnored") // the tasks report their own failures
-  synchronized void start() {
-    if (!started && !timer.isShutdown()) {
-      started = true;
-      timer.scheduleWithFixedDelay(
-          () -> logged(this::lookAfter), 0, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
-      filler.scheduleWithFixedDelay(
-          () -> logged(this::completeAll), PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
-      asker.scheduleWithFixedDelay(
-          () -> logged(failover::askPrimaries),
-          PERIOD_MILLIS,
-          PERIOD_MILLIS,
-          TimeUnit.MILLISECONDS);
-    }
+  private boolean hasReplicas() {
+    return !wanted.isEmpty() || incoming.hasAny();
+  }
+
+  /** A replica of this host is new, or has changed its role. */
+  void watch() {
+    watcher.runWithin(PERIOD);
   }
 
   Failover failover() {
@@ -154,16 +161,6 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   public Inventory inventory() {
     return inventory;
-  }
-
-  static void logged(Runnable task) {
-    try {
-      task.run();
-    } catch (FsException e) {
-      LOG.debug("copies are looked after again soon: {}", e.getMessage());
-    } catch (RuntimeException e) {
-      LOG.error("copies are looked after again soon", e); // an exception would end the timer
-    }
   }
 
   /**
@@ -189,7 +186,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
       try {
         complete(inode);
       } catch (FsException e) {
-        if (e.errno() != Errno.EAGAIN) {
+        if (e.errno() != Errno.EAGAIN && e.errno() != Errno.ENXIO) { // the chosen host is away
           throw e;
         }
         LOG.debug("region {} gets its copies soon: {}", inode, e.getMessage());
@@ -202,9 +199,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     memory.find(inode).role().wantBackups(number > 1);
     synchronized (this) {
       wanted.put(inode, Math.max(1, number));
-      hosts.incomplete(inode);
+      hosts.markIncomplete(inode);
     }
-    start();
+    hosts.markUnchecked(inode);
   }
 
   /** On how many hosts this primary keeps the bytes of a region. */
@@ -226,8 +223,11 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   private void completeAll() {
     Map<Boolean, List<InodeId>> bySize =
         hosts.incomplete().stream().collect(Collectors.partitioningBy(this::isSmall));
-    fanOut.forEach(bySize.getOrDefault(true, List.of()), this::completeOrNote);
+    work.forEach(bySize.getOrDefault(true, List.of()), this::completeOrNote);
     bySize.getOrDefault(false, List.of()).forEach(this::completeOrNote);
+    if (!hosts.incomplete().isEmpty()) {
+      filler.runWithin(PERIOD);
+    }
   }
 
   private boolean isSmall(InodeId inode) {
@@ -288,7 +288,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
         long done =
             backups.stream()
                 .filter(one -> !one.isDoubted())
-                .mapToLong(one -> one.isFilled() ? size : one.synced())
+                .mapToLong(one -> one.isFilled() ? size : one.copiedBytes())
                 .sum();
         regions++;
         bytes += Math.max(0, needed * size - done);
@@ -322,7 +322,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
         lacking.remove(inode);
         if (!primary.isComplete()
             || !primary.isInUse()) { // a backup was lost since, or it has moved
-          hosts.incomplete(inode);
+          hosts.markIncomplete(inode);
         }
       }
     }
@@ -349,22 +349,24 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   /** Null if the region cannot have backups now. */
   private @Nullable PrimaryReplica begun(InodeId inode, LentRegion region, int number) {
-    synchronized (region) {
-      PrimaryReplica known = PrimaryReplica.of(region);
-      if (known != null) {
-        return known;
-      }
-      long valid = hosts.homes().lease();
-      if (valid < 0) {
-        return null;
-      }
-      PrimaryReplica primary = new PrimaryReplica(inode, region, hosts, number, valid);
-      if (!region.role().beginBackups(primary::isChangedByThisThread)) {
-        return null;
-      }
-      region.changes().order(primary);
-      return primary;
-    }
+    return beginning.<@Nullable PrimaryReplica>get(
+        inode,
+        () -> {
+          PrimaryReplica known = PrimaryReplica.of(region);
+          if (known != null) {
+            return known;
+          }
+          long valid = hosts.homes().lease();
+          if (valid < 0) {
+            return null;
+          }
+          PrimaryReplica primary = new PrimaryReplica(inode, region, hosts, number, valid);
+          if (!region.role().beginBackups(primary::isChangedByThisThread)) {
+            return null;
+          }
+          region.changes().order(primary);
+          return primary;
+        });
   }
 
   /**
@@ -465,7 +467,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
       case PRIMARY -> serve(region, file, false);
       case IN_SYNC -> {
         memory.demote(file.inode(), region, version);
-        start();
+        watch();
       }
       case SYNCING, NONE -> memory.abandon(file.inode(), region, version);
     }
@@ -507,35 +509,56 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
    */
   public void restore(Attributes file, Consumer<LentRegion> claim) {
     InodeId inode = file.inode();
-    long number = ThreadLocalRandom.current().nextLong() | 1;
+    long number = memory.environment().random().nextLong() | 1;
     memory.makeBackup(inode, number, NodeId.NONE, null);
-    try {
-      failover.takeOver(
-          inode,
-          () -> {
-            claim.accept(memory.heldCopies().find(inode, number));
-            return new RegionStat(file.size(), file.allocatedBytes(), file.mtime(), file.ctime());
-          });
-    } finally {
-      start();
-    }
+    failover.takeOver(
+        inode,
+        () -> {
+          claim.accept(memory.heldCopies().find(inode, number));
+          return new RegionStat(file.size(), file.allocatedBytes(), file.mtime(), file.ctime());
+        });
   }
 
   // ---- looking after them
 
-  private void lookAfter() {
+  private void guardLease() {
+    for (InodeId inode : wanted.keySet()) {
+      PrimaryReplica primary = primaryOf(inode);
+      if (primary != null && hosts.homes().lease() < 0) {
+        logged(primary::doubtPrimary);
+        anyInDoubt.set(true);
+        watch();
+      }
+    }
+  }
+
+  private void lookAfterAll() {
+    boolean[] idle = {false};
+    logged(() -> idle[0] = lookAfter());
+    if (hasReplicas() || !hosts.unchecked().isEmpty()) {
+      watcher.runWithin(idle[0] ? AUDIT_PERIOD : PERIOD);
+    }
+  }
+
+  /** Returns whether nothing is left to do. */
+  private boolean lookAfter() {
     long now = hosts.homes().lease();
     if (anyInDoubt.getAndSet(false) || now != lease || now < 0) {
       wanted.keySet().forEach(inode -> logged(() -> checkPrimary(inode)));
       lease = now;
     }
-    if (now >= 0) {
-      for (NodeId host : hosts.newlyEnded()) {
-        doubtBackups(host, wanted.keySet());
-      }
-      failover.replaceEnded();
-      checkSome();
+    if (now < 0) {
+      return false;
     }
+    List<NodeId> ended = hosts.takeEnded();
+    ended.forEach(host -> doubtBackups(host, wanted.keySet()));
+    if (clusterChanged.getAndSet(false) || !ended.isEmpty()) {
+      hosts.unchecked().addAll(wanted.keySet()); // hosts of version 0.2 do not report their losses
+    }
+    boolean journals = incoming.holdsJournals(); // they make backups without a call
+    boolean orphans = failover.replaceEnded();
+    checkSome();
+    return !journals && !orphans && !anyInDoubt.get() && hosts.unchecked().isEmpty();
   }
 
   /** Another host says that it has lost its bytes of these files. */
@@ -568,27 +591,26 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
       return;
     }
     try {
-      if (!primary.isStillPrimary()) {
+      if (!primary.confirmPrimary()) {
         LOG.info("another host has replaced this one as the home of region {}", inode);
         memory.abandon(inode, region, NotPrimaryException.UNKNOWN);
       }
     } finally {
       if (!primary.isHome() || region.slot().state() == Slot.MOVING) {
         anyInDoubt.set(true);
+        watch();
       }
     }
   }
 
-  /**
-   * Looks at the backups of some regions, and in time at those of all. Hosts of version 0.2 do not
-   * report what they have lost.
-   */
+  /** Looks at the backups of some unchecked regions, and in time at those of all. */
   private void checkSome() {
     if (next.isEmpty()) {
-      next = List.copyOf(wanted.keySet());
+      next = List.copyOf(hosts.unchecked());
     }
     int count = Math.min(LOOKED_AT, next.size());
     for (InodeId inode : next.subList(0, count)) {
+      hosts.unchecked().remove(inode); // a check that fails marks it again
       PrimaryReplica primary = primaryOf(inode);
       if (primary != null) {
         logged(primary.resync()::check);
@@ -600,20 +622,12 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   @Override
   public void close() {
     migrations.close();
-    timer.shutdownNow();
-    filler.shutdownNow();
-    asker.shutdownNow();
+    work.close();
+    watcher.close();
+    leaseGuard.close();
+    filler.close();
+    failover.close();
     inventory.close();
-    fanOut.close();
-    try {
-      if (!timer.awaitTermination(10, TimeUnit.SECONDS)
-          || !filler.awaitTermination(10, TimeUnit.SECONDS)
-          || !asker.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("copies are still being made");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
     hosts.close();
   }
 }

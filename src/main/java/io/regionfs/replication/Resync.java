@@ -15,6 +15,7 @@ import io.regionfs.store.Exposure;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.Pages;
 import io.regionfs.store.Wanted;
+import io.regionfs.threads.Environment;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -40,17 +41,18 @@ final class Resync {
   private final LentRegion region;
   private final PrimaryReplica primary;
   private final BackupHosts hosts;
+  private final Environment environment;
 
-  /**
-   * Until then, a move needs one backup more than the region should have ({@link System#nanoTime}).
-   */
-  private volatile long movingUntil = System.nanoTime();
+  /** Until then, a move needs one backup more than the region should have. */
+  private volatile long movingUntil;
 
   Resync(InodeId inode, LentRegion region, PrimaryReplica primary, BackupHosts hosts) {
     this.inode = inode;
     this.region = region;
     this.primary = primary;
     this.hosts = hosts;
+    this.environment = hosts.environment();
+    this.movingUntil = environment.nanos();
   }
 
   /**
@@ -79,12 +81,12 @@ final class Resync {
   }
 
   boolean isMoving() {
-    return System.nanoTime() - movingUntil < 0;
+    return environment.nanos() - movingUntil < 0;
   }
 
   /** No move needs a backup any more. */
   void endMove() {
-    movingUntil = System.nanoTime();
+    movingUntil = environment.nanos();
   }
 
   /** Returns a backup that has to be filled, or null if there is none. */
@@ -106,7 +108,7 @@ final class Resync {
     int wanted = primary.wanted() - 1;
     if (backups.size() > wanted && !isMoving()) {
       primary.giveUp(List.copyOf(backups.subList(wanted, backups.size())));
-      primary.tell();
+      primary.reportBackups();
     }
   }
 
@@ -135,7 +137,7 @@ final class Resync {
           throw e;
         }
         LOG.debug("node {} makes no copy of region {} now: {}", host, inode, e.getMessage());
-        primary.tell();
+        primary.reportBackups();
         if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EBUSY) {
           return null; // writers have waited long enough
         }
@@ -163,10 +165,10 @@ final class Resync {
 
   /** Returns false if the backup was given up. */
   private boolean fill(Backup backup) {
-    Throttle throttle = new Throttle();
+    Throttle throttle = new Throttle(environment);
     while (!backup.isFilled() && primary.backups().contains(backup)) {
       primary.inOrder(() -> fillPiece(backup));
-      throttle.pauseIf(backup.synced() < region.slot().size());
+      throttle.pauseIf(backup.copiedBytes() < region.slot().size());
     }
 
     return backup.isFilled();
@@ -177,7 +179,7 @@ final class Resync {
    * finished when all backups are equal.
    */
   TakeOverProgress fillFor(NodeId host) {
-    long start = System.nanoTime();
+    long start = environment.nanos();
     movingUntil = start + MOVING_NANOS;
     try {
       Backup its =
@@ -187,7 +189,7 @@ final class Resync {
                       backupAt(host),
                       () -> primary.add(host, hosts.homes().attributes(inode).layout())));
       Backup next = unfilled();
-      for (; next != null && System.nanoTime() - start < STEP_NANOS; next = unfilled()) {
+      for (; next != null && environment.nanos() - start < STEP_NANOS; next = unfilled()) {
         Backup backup = next;
         primary.inOrder(() -> fillPiece(backup));
       }
@@ -198,7 +200,7 @@ final class Resync {
             : new FsException(Errno.ESTALE, "the other host has lost its copy, or does not answer");
       }
       return TakeOverProgress.newBuilder()
-          .setCopied(its.synced())
+          .setCopied(its.copiedBytes())
           .setSize(region.slot().size())
           .setFinished(next == null)
           .build();
@@ -229,7 +231,7 @@ final class Resync {
           Backup old = backupAt(from);
           if (old != null) {
             primary.giveUp(List.of(old));
-            primary.tell();
+            primary.reportBackups();
           }
           endMove();
         });
@@ -241,14 +243,15 @@ final class Resync {
       return;
     }
     long size = region.slot().size();
-    if (backup.synced() == 0) {
+    if (backup.copiedBytes() == 0) {
       backup.beginResync(size);
     }
-    long data = region.nextData(backup.synced());
-    long hole = (data < 0 ? size : data) - backup.synced();
+    long data = region.nextData(backup.copiedBytes());
+    long hole = (data < 0 ? size : data) - backup.copiedBytes();
     if (backup.isInSync() && hole > 0) { // it was not empty at the beginning
       primary.at(
-          List.of(backup), one -> one.allocate(FallocateMode.PUNCH_HOLE, backup.synced(), hole));
+          List.of(backup),
+          one -> one.allocate(FallocateMode.PUNCH_HOLE, backup.copiedBytes(), hole));
     }
     if (data >= 0 && data < backup.goal()) {
       long dataEnd = region.seek(data, true);
@@ -256,13 +259,13 @@ final class Resync {
           List.of(backup),
           one -> {
             prepare(backup, data, dataEnd);
-            long began = System.nanoTime();
+            long began = environment.nanos();
             long end = pull(backup, data, dataEnd);
             if (end == data) {
               end = Math.min(data + PIECE_BYTES, dataEnd);
               send(one, data, end);
             }
-            backup.sent(data, end, System.nanoTime() - began);
+            backup.sent(data, end, environment.nanos() - began);
           });
     } else {
       finish(backup, size);
@@ -309,11 +312,11 @@ final class Resync {
    * for memory ahead, also where the file has holes.
    */
   private void prepare(Backup backup, long data, long dataEnd) {
-    if (backup.synced() == 0 && (data > 0 || dataEnd < backup.goal())) {
+    if (backup.copiedBytes() == 0 && (data > 0 || dataEnd < backup.goal())) {
       backup.region().truncate(backup.goal());
     }
     if (!backup.isInSync() && dataEnd - data > PIECE_BYTES) {
-      backup.allocateAhead(data, dataEnd, hosts::allocate);
+      backup.allocateAhead(environment, data, dataEnd);
     }
   }
 
@@ -358,7 +361,7 @@ final class Resync {
         primary.backups().stream().filter(backup -> !hosts.homes().isAlive(backup.host())).toList();
     if (!gone.isEmpty()) {
       primary.giveUp(gone);
-      primary.tell();
+      primary.reportBackups();
     }
   }
 
@@ -371,6 +374,7 @@ final class Resync {
         () -> {
           giveUpEnded();
           primary.atBackups(Region::finalStat); // also gives back memory that was ahead of writes
+          hosts.unchecked().remove(inode);
         });
   }
 }

@@ -1,7 +1,8 @@
 package io.regionfs.replication;
 
+import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * Makes work in the background pause for a third of the time. A program that shares a link or a
@@ -11,15 +12,28 @@ final class Throttle {
   /** A piece that took much longer was waiting, not working. */
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-  private long since = System.nanoTime();
+  private final Environment environment;
+  private long since;
 
-  /** To be called between two pieces of work. An interrupt ends the pause, and stays set. */
+  Throttle(Environment environment) {
+    this.environment = environment;
+    this.since = environment.nanos();
+  }
+
+  /** To be called between two pieces of work. */
   void pauseIf(boolean wanted) {
-    long now = System.nanoTime();
-    long end = wanted ? now + Math.min((now - since) / 2, LONGEST_PAUSE_NANOS) : now;
-    for (; now - end < 0 && !Thread.currentThread().isInterrupted(); now = System.nanoTime()) {
-      LockSupport.parkNanos(end - now);
+    if (wanted) {
+      pause(Duration.ofNanos(Math.min((environment.nanos() - since) / 2, LONGEST_PAUSE_NANOS)));
     }
-    since = now;
+    since = environment.nanos();
+  }
+
+  /** An interrupt ends the pause, and stays set. */
+  void pause(Duration time) {
+    try {
+      environment.sleep(time);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 }

@@ -2,18 +2,27 @@ package io.regionfs.replication;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import java.util.function.Supplier;
 
 /** Repeats what was interrupted until it has an outcome, and then interrupts the thread again. */
 final class Uninterrupted {
   private Uninterrupted() {}
 
   static void run(Runnable operation) {
+    boolean unused =
+        get(
+            () -> {
+              operation.run();
+              return true;
+            });
+  }
+
+  static <T> T get(Supplier<T> operation) {
     boolean interrupted = Thread.interrupted();
     try {
       while (true) {
         try {
-          operation.run();
-          return;
+          return operation.get();
         } catch (FsException e) {
           if (e.errno() != Errno.EINTR) {
             throw e;

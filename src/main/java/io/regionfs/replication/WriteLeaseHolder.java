@@ -7,7 +7,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.store.LentRegion;
 import java.util.List;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,6 +22,14 @@ import org.slf4j.LoggerFactory;
  * backups have it. So the primary recalls the lease before anybody else reads. If the last write
  * has failed, the primary first gives the backups the range that it concerned, which the holder
  * wrote to the region's slot before the bytes.
+ *
+ * <pre>
+ * from       to         when
+ * free       shared     a host asks, all backups are filled, and others read the region
+ * free       exclusive  the same, and nobody else reads it
+ * either     free       the holder returns the lease, or the primary recalls it. Unless the holder
+ *                       says that all its writes are complete, it is fenced and backups are refilled
+ * </pre>
  */
 public final class WriteLeaseHolder {
   private static final Logger LOG = LoggerFactory.getLogger(WriteLeaseHolder.class);
@@ -32,7 +40,10 @@ public final class WriteLeaseHolder {
   private final PrimaryReplica primary;
 
   /** Held during a call of the holder. */
-  private final ReentrantLock calls = new ReentrantLock();
+  private final Lock calls;
+
+  /** The thread that holds {@link #calls} for one. Others may see an old value. */
+  private @Nullable Thread caller;
 
   private volatile @Nullable Holder holder;
 
@@ -56,23 +67,25 @@ public final class WriteLeaseHolder {
     this.region = region;
     this.hosts = hosts;
     this.primary = primary;
+    this.calls = hosts.environment().newLock();
   }
 
   /** Gives a host the lease, until this primary recalls it. */
   public Grant lend(Holder host) {
-    return primary.ordered(
+    return primary.inOrderKeepingLease(
         () -> {
           if (primary.isOnlyMoving()
               || !primary.isComplete()
               || (holder != null && !host.equals(holder))) {
             return Grant.NONE;
           }
-          primary.tell();
+          primary.reportBackups();
           primary.atBackups(JournaledBackup::leaveJournal);
           if (!primary.isComplete()) {
             return Grant.NONE;
           }
           set(host);
+          hosts.uses(host.host);
           Grant grant = new Grant(List.copyOf(primary.backups()), excludeReaders(host.host));
           LOG.debug("node {} writes to region {}: {}", host.host, inode, grant);
           return grant;
@@ -113,7 +126,7 @@ public final class WriteLeaseHolder {
     if (exclusive) {
       region.readers().add(NodeId.NONE);
       boolean unused =
-          primary.ordered(
+          primary.inOrderKeepingLease(
               () -> {
                 if (exclusive) {
                   recall();
@@ -145,14 +158,16 @@ public final class WriteLeaseHolder {
       if (now == null || now.lease != lease) {
         throw new FsException(Errno.ESTALE, "the write lease has ended");
       }
+      caller = Thread.currentThread();
       return call.get();
     } finally {
+      caller = null;
       calls.unlock();
     }
   }
 
   boolean isCalledByThisThread() {
-    return calls.isHeldByCurrentThread();
+    return Thread.currentThread().equals(caller);
   }
 
   /**
@@ -161,7 +176,7 @@ public final class WriteLeaseHolder {
    * @param complete whether each of its writes has reached all backups and the primary
    */
   public void returned(long lease, boolean complete) {
-    primary.ordered(
+    primary.inOrderKeepingLease(
         () -> {
           Holder now = holder;
           if (now != null && now.lease == lease) {
@@ -180,13 +195,13 @@ public final class WriteLeaseHolder {
       }
       return;
     }
-    boolean[] complete = {false};
+    boolean complete = false;
     try {
-      Uninterrupted.run(() -> complete[0] = hosts.recall(inode, now));
+      complete = Uninterrupted.get(() -> hosts.recall(inode, now));
     } catch (FsException e) {
       LOG.warn("node {} cannot write to region {} any more: {}", now.host, inode, e.getMessage());
     }
-    end(complete[0]);
+    end(complete);
   }
 
   private void end(boolean complete) {
@@ -195,7 +210,7 @@ public final class WriteLeaseHolder {
       exclusive = false;
     } else {
       primary.backups().forEach(Backup::refill);
-      hosts.incomplete(inode);
+      hosts.markIncomplete(inode);
       fence();
       long size = region.slot().size();
       primary.atBackups(backup -> backup.truncate(size));

@@ -7,6 +7,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.restart.RecordTable.Header;
 import io.regionfs.restart.RecordTable.Kind;
+import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,7 +20,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,7 +47,7 @@ public final class AppendRecords {
   private static final int OFFSET = 3;
   private static final int END = 4;
 
-  /** When it began, by {@link System#nanoTime}. */
+  /** When it began, by {@link Environment#nanos}. */
   private static final int TIME = 5;
 
   /** In progress at the size {@link #OFFSET}. It moves the size to {@link #END} in one step. */
@@ -62,6 +63,7 @@ public final class AppendRecords {
   /** The {@link #END} if the kernel may append too, so that the size proves nothing. */
   private static final long ANY_END = -1;
 
+  private final Environment environment;
   private final RecordTable table;
 
   /** The slots by lane, the oldest first. */
@@ -72,10 +74,18 @@ public final class AppendRecords {
   @GuardedBy("this")
   private final Set<Long> inProgress = new HashSet<>();
 
+  /** Null unless appends are paused. */
   @GuardedBy("this")
-  private boolean paused;
+  private @Nullable Pause pause;
 
-  AppendRecords(RecordTable table) {
+  /**
+   * @param quiet completes when no append is in progress
+   * @param over completes at {@link #goOn}
+   */
+  private record Pause(CompletableFuture<Void> quiet, CompletableFuture<Void> over) {}
+
+  AppendRecords(Environment environment, RecordTable table) {
+    this.environment = environment;
     this.table = table;
     table.all(Kind.APPEND).forEach(slot -> lanes.put(AppendIds.laneOf(table.get(slot, ID)), slot));
   }
@@ -85,7 +95,7 @@ public final class AppendRecords {
    *
    * @param mount has the records of older releases, and the new ones if there is no room for a file
    */
-  static RecordTable tableIn(Path file, RecordTable mount) {
+  static RecordTable tableIn(Environment environment, Path file, RecordTable mount) {
     try {
       if (Files.exists(file)) {
         return RecordTable.open(file);
@@ -97,7 +107,7 @@ public final class AppendRecords {
     table.set(Header.CREATED, mount.get(Header.CREATED));
     for (int slot : mount.all(Kind.APPEND)) {
       long[] fields = new long[TIME + 1];
-      Arrays.setAll(fields, field -> field == TIME ? System.nanoTime() : mount.get(slot, field));
+      Arrays.setAll(fields, field -> field == TIME ? environment.nanos() : mount.get(slot, field));
       int unused = table.add(Kind.APPEND, fields);
     }
     try {
@@ -115,7 +125,7 @@ public final class AppendRecords {
    * An append, and where its bytes are.
    *
    * @param offset negative if it is not known whether the append was made
-   * @param nanos when this host heard of it, by {@link System#nanoTime}
+   * @param nanos when this host heard of it, by {@link Environment#nanos}
    */
   public record Made(long id, long offset, long nanos) {
     public boolean isUnknown() {
@@ -171,7 +181,7 @@ public final class AppendRecords {
 
   /** Whether these records would have an append that began so many nanoseconds ago. */
   public boolean reachBack(long nanos) {
-    return System.nanoTime() - table.get(Header.CREATED) >= nanos;
+    return environment.nanos() - table.get(Header.CREATED) >= nanos;
   }
 
   public static FsException unknown(InodeId inode) {
@@ -195,14 +205,26 @@ public final class AppendRecords {
    *
    * @param direct whether the kernel may append to the region, too
    */
-  public synchronized void begin(long id, InodeId inode, long size, long end, boolean direct) {
-    while (paused) {
+  public void begin(long id, InodeId inode, long size, long end, boolean direct) {
+    while (true) {
+      Pause paused;
+      synchronized (this) {
+        paused = pause;
+        if (paused == null) {
+          record(id, inode, size, direct ? ANY_END : end);
+          return;
+        }
+      }
       try {
-        wait();
+        environment.await(paused.over);
       } catch (InterruptedException e) {
         throw new FsException(Errno.EINTR, "interrupted during a restart", e);
       }
     }
+  }
+
+  @GuardedBy("this")
+  private void record(long id, InodeId inode, long size, long end) {
     inProgress.add(id);
     if (!AppendIds.hasLane(id) || slotOf(id, inode) != null) {
       return;
@@ -215,14 +237,7 @@ public final class AppendRecords {
     }
     lanes.put(
         AppendIds.laneOf(id),
-        table.add(
-            Kind.APPEND,
-            id,
-            inode.value(),
-            BEGUN,
-            size,
-            direct ? ANY_END : end,
-            System.nanoTime()));
+        table.add(Kind.APPEND, id, inode.value(), BEGUN, size, end, environment.nanos()));
   }
 
   @GuardedBy("this")
@@ -238,25 +253,35 @@ public final class AppendRecords {
    *
    * @return false if some have not ended in time
    */
-  public synchronized boolean pause(Duration patience) throws InterruptedException {
-    paused = true;
-    long end = System.nanoTime() + patience.toNanos();
-    while (!inProgress.isEmpty() && end - System.nanoTime() > 0) {
-      TimeUnit.NANOSECONDS.timedWait(this, end - System.nanoTime());
-    }
-    return inProgress.isEmpty();
+  public boolean pause(Duration patience) throws InterruptedException {
+    return environment.await(beginPause().quiet, patience);
+  }
+
+  private synchronized Pause beginPause() {
+    Pause now =
+        pause != null ? pause : new Pause(new CompletableFuture<>(), new CompletableFuture<>());
+    pause = now;
+    noticeQuiet();
+    return now;
   }
 
   public synchronized void goOn() {
-    paused = false;
-    notifyAll();
+    if (pause != null) {
+      pause.over.complete(null);
+      pause = null;
+    }
   }
 
   @GuardedBy("this")
   private void ended(long id) {
     inProgress.remove(id);
-    if (paused) {
-      notifyAll();
+    noticeQuiet();
+  }
+
+  @GuardedBy("this")
+  private void noticeQuiet() {
+    if (pause != null && inProgress.isEmpty()) {
+      pause.quiet.complete(null);
     }
   }
 

@@ -2,6 +2,7 @@ package io.regionfs.restart;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.restart.RecordTable.Header;
+import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +23,7 @@ public final class MountRecords implements AutoCloseable {
   private static final int DROPS_NAMES = 2;
   private static final int SPINS = 4;
 
+  private final Environment environment;
   private final RecordTable table;
 
   @GuardedBy("this")
@@ -53,19 +55,21 @@ public final class MountRecords implements AutoCloseable {
   /** How often another process has taken over: by {@code regionfs restart}, and after a crash. */
   public record Restarts(long planned, long crashes) {}
 
-  private MountRecords(RecordTable table, boolean inherited) {
+  private MountRecords(Environment environment, RecordTable table, boolean inherited) {
+    this.environment = environment;
     this.table = table;
     this.inherited = inherited;
     this.handles = new HandleRecords(table);
     this.locks = new LockRecords(table);
     this.requests = new RequestRecords(table);
     this.appendTable = table;
-    this.appends = new AppendRecords(table);
+    this.appends = new AppendRecords(environment, table);
   }
 
   /** For a new mount. */
-  public static MountRecords inMemory() {
-    MountRecords records = new MountRecords(RecordTable.inMemory(), false);
+  public static MountRecords inMemory(Environment environment) {
+    MountRecords records = new MountRecords(environment, RecordTable.inMemory(), false);
+    records.table.set(Header.CREATED, environment.nanos());
     records.table.set(Header.PROCESS, ProcessHandle.current().pid());
     return records;
   }
@@ -75,7 +79,7 @@ public final class MountRecords implements AutoCloseable {
    *
    * @param directory of the node's lent memory
    */
-  public static MountRecords inherit(Path directory) throws IOException {
+  public static MountRecords inherit(Environment environment, Path directory) throws IOException {
     RecordTable table = RecordTable.open(file(directory));
     if (table.get(Header.MISSING) != 0) {
       table.close();
@@ -84,7 +88,7 @@ public final class MountRecords implements AutoCloseable {
     }
     table.set(Header.PROCESS, ProcessHandle.current().pid());
     table.add(Header.EARLY_ENDS, 1);
-    return new MountRecords(table, true);
+    return new MountRecords(environment, table, true);
   }
 
   /**
@@ -122,8 +126,8 @@ public final class MountRecords implements AutoCloseable {
    * {@link #appends}.
    */
   public void keepAppendsIn(Path directory) {
-    appendTable = AppendRecords.tableIn(directory.resolve(APPENDS), table);
-    appends = new AppendRecords(appendTable);
+    appendTable = AppendRecords.tableIn(environment, directory.resolve(APPENDS), table);
+    appends = new AppendRecords(environment, appendTable);
   }
 
   /** To be called when the lent memory is deleted. */

@@ -66,7 +66,7 @@ final class RecordTable implements AutoCloseable {
     VERSION(1),
     /** How many records had no room. Nobody can take over while there are any. */
     MISSING(2),
-    /** Since when the table has all appends, by {@link System#nanoTime}. */
+    /** Since when the table has all appends, by the monotonic clock of the host. */
     CREATED(3),
     DEVICE_MAJOR(4),
     DEVICE_MINOR(5),
@@ -115,7 +115,7 @@ final class RecordTable implements AutoCloseable {
     }
     table.set(Header.MAGIC, MAGIC);
     table.set(Header.VERSION, VERSION);
-    table.set(Header.CREATED, System.nanoTime());
+
     return table;
   }
 

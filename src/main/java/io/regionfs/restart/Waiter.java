@@ -17,7 +17,7 @@ public final class Waiter {
   /**
    * Replaces this process by the shell. Returns only if that fails.
    *
-   * @param note the file of the {@link HolderNote}
+   * @param note the file of the {@link WatchdogNote}
    * @param command of the first node; empty: the note names a node that runs already
    */
   public static void become(Path note, List<String> command) {

@@ -32,6 +32,9 @@ public interface RpcTransport extends AutoCloseable {
     return client(peer);
   }
 
+  /** From now on, clients say who calls. A transport within one process has no need to. */
+  default void joinedAs(ClusterMember self) {}
+
   /** Null until this process has joined a cluster. */
   default @Nullable ClusterMember member() {
     return null;

@@ -13,7 +13,7 @@ public final class AllowanceCheck {
   private final Allowances allowances;
   private final @Nullable AllowanceService service;
   private final boolean repair;
-  private final long start = System.nanoTime();
+  private final long start;
   private long files;
   private long different;
 
@@ -26,6 +26,7 @@ public final class AllowanceCheck {
     this.allowances = allowances;
     this.service = service;
     this.repair = repair;
+    this.start = memory.environment().nanos();
   }
 
   /** Does nothing if no quota limits the memory of files. */

@@ -5,15 +5,14 @@ import io.regionfs.meta.AllowanceService.Allowance;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.DeferredTask;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,6 +26,19 @@ import org.slf4j.LoggerFactory;
  * what the region uses.
  *
  * <p>While the service is asked, the region's turn to ask is held, but not its lock.
+ *
+ * <pre>
+ * from        to          when
+ * UNKNOWN     UNREPORTED  the region needs or frees memory, or was promoted
+ * UNREPORTED  ALLOWED     the service answers with a number of bytes
+ * UNREPORTED  UNLIMITED   the service answers that no quota limits the file
+ * ALLOWED     ALLOWED     the region needs more, and the service is asked again
+ * ALLOWED     UNREPORTED  the region frees memory, or has a surplus after 0.5 s without a request
+ * UNLIMITED   ALLOWED     the region needs memory after 2 s or newer quotas, and is limited now
+ * ALLOWED     UNKNOWN     10 s have passed without a request, unless the region is direct
+ * UNLIMITED   UNKNOWN     10 s have passed without a request
+ * any         UNKNOWN     the region is gone, or no quota limits memory any more
+ * </pre>
  */
 public final class Allowances implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Allowances.class);
@@ -34,7 +46,7 @@ public final class Allowances implements AutoCloseable {
   /** The most that is asked for ahead of the need. */
   private static final long MOST_AHEAD = 64 << 20;
 
-  private static final long PERIOD_MILLIS = 250;
+  private static final Duration PERIOD = Duration.ofMillis(250);
 
   /** What is not needed is given back after this time without a request. */
   private static final long IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
@@ -47,8 +59,9 @@ public final class Allowances implements AutoCloseable {
   /** In this time, all homes give back what they do not need. */
   private static final long OTHERS_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
 
-  private static final long PAUSE_MILLIS = 100;
+  private static final Duration PAUSE = Duration.ofMillis(100);
 
+  private final Environment environment;
   private final ConcurrentMap<InodeId, Known> known = new ConcurrentHashMap<>();
 
   /** See {@link #exempt}. */
@@ -60,21 +73,26 @@ public final class Allowances implements AutoCloseable {
   /** How long programs of this host wait for the service; null: without limit. */
   private volatile @Nullable Duration patience;
 
-  /** By System.nanoTime; null: this host is not shutting down. */
+  /** By {@link Environment#nanos}; null: this host is not shutting down. */
   private volatile @Nullable Long lastAttempts;
 
   /** The newest quotas that this host has heard of. */
   private volatile long version;
 
-  /** Gives back what is not needed. Null until it is first needed. */
-  private @Nullable ScheduledExecutorService returns;
+  /** Gives back what is not needed, while any region is known. */
+  private final DeferredTask returns;
+
+  Allowances(Environment environment) {
+    this.environment = environment;
+    this.returns = new DeferredTask(environment, "allowances", this::giveBackIdle);
+  }
 
   /** What is known of one region. */
-  private static final class Known {
+  private final class Known {
     private final LentSlot region;
 
     /** Held while the service is asked. */
-    private final ReentrantLock turn = new ReentrantLock();
+    private final Lock turn = environment.newLock();
 
     private volatile long bytes;
 
@@ -84,7 +102,7 @@ public final class Allowances implements AutoCloseable {
     /** Whether the service knows the allowance. */
     private volatile boolean reported;
 
-    private volatile long asked = System.nanoTime();
+    private volatile long asked = environment.nanos();
 
     private Known(LentSlot region) {
       this.region = region;
@@ -103,12 +121,12 @@ public final class Allowances implements AutoCloseable {
       bytes = answer.bytes();
       unlimited = answer.unlimited() ? answer.version() : -1;
       reported = true;
-      asked = System.nanoTime();
+      asked = environment.nanos();
       return answer;
     }
 
     private long idleNanos() {
-      return System.nanoTime() - asked;
+      return environment.nanos() - asked;
     }
   }
 
@@ -117,17 +135,10 @@ public final class Allowances implements AutoCloseable {
    *
    * @param newVersion the newest quotas
    */
-  @SuppressWarnings("FutureReturnValueIgnored") // the task reports its own failures
-  synchronized void limit(long newVersion, AllowanceService metadata) {
+  void limit(long newVersion, AllowanceService metadata) {
     version = newVersion;
     service = metadata;
-    if (returns == null) {
-      ScheduledExecutorService started =
-          Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("allowances"));
-      returns = started;
-      started.scheduleWithFixedDelay(
-          this::giveBackIdle, PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
-    }
+    returns.runWithin(PERIOD);
   }
 
   void waitFor(@Nullable Duration limit) {
@@ -136,13 +147,13 @@ public final class Allowances implements AutoCloseable {
 
   /** For a host that is shutting down: nobody waits for the service after this time. */
   void giveUpAfter(Duration limit) {
-    lastAttempts = System.nanoTime() + limit.toNanos();
+    lastAttempts = environment.nanos() + limit.toNanos();
   }
 
   void checkPatience(long start) {
     Duration limit = patience;
     Long last = lastAttempts;
-    long now = System.nanoTime();
+    long now = environment.nanos();
     if ((limit != null && now - start >= limit.toNanos()) || (last != null && now - last >= 0)) {
       throw new FsException(
           Errno.ETIMEDOUT, "the metadata service does not say whether a quota has room");
@@ -184,12 +195,14 @@ public final class Allowances implements AutoCloseable {
       task.run();
     } finally {
       exempt.remove(region.inode());
-      freed(region);
+      onFreed(region);
     }
   }
 
   private Known of(LentSlot region) {
-    return known.computeIfAbsent(region.inode(), inode -> new Known(region));
+    Known found = known.computeIfAbsent(region.inode(), inode -> new Known(region));
+    returns.runWithin(PERIOD);
+    return found;
   }
 
   /**
@@ -204,7 +217,7 @@ public final class Allowances implements AutoCloseable {
       return;
     }
     Known mine = of(region);
-    long start = System.nanoTime();
+    long start = environment.nanos();
     try {
       mine.turn.lockInterruptibly();
       try {
@@ -215,11 +228,11 @@ public final class Allowances implements AutoCloseable {
           if (answer.unlimited() || answer.bytes() >= needed) {
             return;
           }
-          if (!answer.othersAhead() || System.nanoTime() - start > OTHERS_NANOS) {
+          if (!answer.othersAhead() || environment.nanos() - start > OTHERS_NANOS) {
             throw new FsException(
                 Errno.EDQUOT, "a quota has no room for " + needed + " bytes in " + region.inode());
           }
-          Thread.sleep(PAUSE_MILLIS);
+          environment.sleep(PAUSE);
         }
       } finally {
         mine.turn.unlock();
@@ -234,7 +247,7 @@ public final class Allowances implements AutoCloseable {
   }
 
   /** Whether a quota limits the region's memory. Asks the service if this is not known. */
-  boolean isLimited(LentSlot region) {
+  boolean askIfLimited(LentSlot region) {
     AllowanceService metadata = service;
     if (metadata == null) {
       return false;
@@ -254,8 +267,11 @@ public final class Allowances implements AutoCloseable {
    */
   void giveBack(LentSlot region) {
     AllowanceService metadata = service;
+    if (metadata == null) {
+      return;
+    }
     Known mine = of(region);
-    if (metadata == null || mine.isUnlimited(version)) {
+    if (mine.isUnlimited(version)) {
       return;
     }
     mine.turn.lock();
@@ -271,7 +287,7 @@ public final class Allowances implements AutoCloseable {
   /**
    * As {@link #giveBack}, after memory was freed. If the service does not answer, it hears later.
    */
-  void freed(LentSlot region) {
+  void onFreed(LentSlot region) {
     try {
       giveBack(region);
     } catch (FsException e) {
@@ -289,6 +305,9 @@ public final class Allowances implements AutoCloseable {
         LOG.debug("Trying again to give back memory of {}", region.region.inode(), e);
       }
     }
+    if (areNeeded() && !known.isEmpty()) {
+      returns.runWithin(PERIOD);
+    }
   }
 
   private void giveBackIdle(Known region) {
@@ -305,7 +324,7 @@ public final class Allowances implements AutoCloseable {
    * Whether the region was asked for since then, so that what the service said before may be old,
    * or has an allowance of this size that it does not need at the moment.
    *
-   * @param start by System.nanoTime
+   * @param start by {@link Environment#nanos}
    */
   boolean isInUse(InodeId inode, long allowed, long start) {
     Known region = known.get(inode);
@@ -318,15 +337,13 @@ public final class Allowances implements AutoCloseable {
   }
 
   @Override
-  public synchronized void close() {
+  public void close() {
     service = null;
-    if (returns != null) {
-      returns.shutdownNow();
-    }
+    returns.close();
   }
 
   /** This host has become the primary of a region: it soon tells the service what that uses. */
-  void promoted(LentSlot region) {
+  void onPromoted(LentSlot region) {
     if (areNeeded()) {
       Known unused = of(region);
     }

@@ -3,8 +3,11 @@ package io.regionfs.store;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import java.util.concurrent.ThreadLocalRandom;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The turn to append to a region. One thread of this host has it, or one other host that changes
@@ -14,6 +17,16 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>A turn is <em>broken</em> if it ends while its operations may still be on their way to the
  * file's parts. Later holders hear that until one of them has fenced these operations off.
+ *
+ * <pre>
+ * from      to        when
+ * FREE      TAKEN     a thread of this host enters, for a program or for a call
+ * TAKEN     FREE      it leaves; if it is not settled, the turn is broken
+ * TAKEN     RESERVED  it reserves a range for the calling host
+ * RESERVED  RESERVED  that host renews the turn
+ * RESERVED  TAKEN     that host commits or gives up, and a thread resumes for it
+ * RESERVED  TAKEN     another thread enters after five seconds; the turn is broken
+ * </pre>
  */
 public final class AppendLock {
   private static final long HELD_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -24,6 +37,8 @@ public final class AppendLock {
    */
   public record Reservation(long token, long offset, long length, int epoch) {}
 
+  private final Environment environment;
+
   @GuardedBy("this")
   private boolean taken;
 
@@ -33,7 +48,7 @@ public final class AppendLock {
 
   /** Starts at a random number, so that a token of a former process is not valid here. */
   @GuardedBy("this")
-  private long lastToken = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
+  private long lastToken;
 
   @GuardedBy("this")
   private Reservation reserved = new Reservation(0, 0, 0, 0);
@@ -44,16 +59,33 @@ public final class AppendLock {
   @GuardedBy("this")
   private boolean broken;
 
+  /** Completes when the turn is given back. Null: nobody waits. */
+  @GuardedBy("this")
+  private @Nullable CompletableFuture<Void> left;
+
+  AppendLock(Environment environment) {
+    this.environment = environment;
+  }
+
   /**
    * Waits for the turn.
    *
    * @throws FsException EINTR when interrupted
    */
-  synchronized void enter() {
+  void enter() {
     try {
-      while (!tryEnter()) {
-        long left = token == 0 ? HELD_NANOS : takenAtNanos + HELD_NANOS - System.nanoTime();
-        TimeUnit.NANOSECONDS.timedWait(this, Math.max(left, TimeUnit.MILLISECONDS.toNanos(1)));
+      while (true) {
+        CompletableFuture<Void> next;
+        long nanos;
+        synchronized (this) {
+          if (tryEnter()) {
+            return;
+          }
+          next = left == null ? new CompletableFuture<>() : left;
+          left = next;
+          nanos = token == 0 ? HELD_NANOS : takenAtNanos + HELD_NANOS - environment.nanos();
+        }
+        boolean unused = environment.await(next, Duration.ofNanos(nanos));
       }
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "interrupted while others append", e);
@@ -62,7 +94,7 @@ public final class AppendLock {
 
   /** Takes the turn if nobody has it. A thread of this host gives it back by {@link #leave}. */
   public synchronized boolean tryEnter() {
-    boolean expired = token != 0 && System.nanoTime() - takenAtNanos >= HELD_NANOS;
+    boolean expired = token != 0 && environment.nanos() - takenAtNanos >= HELD_NANOS;
     if (taken && !expired) {
       return false;
     }
@@ -75,7 +107,10 @@ public final class AppendLock {
   public synchronized void leave() {
     taken = false;
     token = 0;
-    notifyAll();
+    if (left != null) {
+      left.complete(null);
+      left = null;
+    }
   }
 
   /**
@@ -99,8 +134,10 @@ public final class AppendLock {
 
   /** Gives the turn that the caller has just taken to another host, as a reservation. */
   public synchronized Reservation reserve(long offset, long length, int epoch) {
-    token = ++lastToken;
-    takenAtNanos = System.nanoTime();
+    lastToken =
+        lastToken == 0 ? environment.random().nextLong(1, Long.MAX_VALUE / 2) : lastToken + 1;
+    token = lastToken;
+    takenAtNanos = environment.nanos();
     reserved = new Reservation(token, offset, length, epoch);
     return reserved;
   }
@@ -126,6 +163,6 @@ public final class AppendLock {
     if (token == 0 || token != holder) {
       throw new FsException(Errno.EAGAIN, "the reserved range was given up: append again");
     }
-    takenAtNanos = System.nanoTime();
+    takenAtNanos = environment.nanos();
   }
 }

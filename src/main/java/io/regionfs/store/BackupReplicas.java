@@ -6,11 +6,12 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CopyAdopted;
-import java.time.InstantSource;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,12 +20,22 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>What a thread has found out about a copy may be old when it acts. So it passes the {@link
  * Held} that it saw before it asked, and nothing happens if a home has made or adopted the copy
- * since.
+ * since. {@link Role} lists the roles of a copy. Its owner changes as follows:
+ *
+ * <pre>
+ * from      to        when
+ * (none)    OWNED     a primary makes it
+ * (none)    PENDING   a host begins a further part here
+ * (none)    UNOWNED   a former process has left it, or this host was its primary until now
+ * UNOWNED   OWNED     the layout names its primary; the same for PENDING
+ * any       OWNED     a new primary adopts it, under a new number; not while it is a candidate
+ * any       (none)    it is dropped, or promoted to a region
+ * </pre>
  */
 public final class BackupReplicas {
   private final SlotTable slots;
   private final RegionContext host;
-  private final InstantSource clock;
+  private final Lock lock;
   private final ConcurrentMap<InodeId, Held> copies = new ConcurrentHashMap<>();
 
   /**
@@ -33,11 +44,11 @@ public final class BackupReplicas {
    * @param home of the region; {@link NodeId#NONE} if a former process had the copy, so that it is
    *     not known
    * @param number of the copy when this home made or adopted it
-   * @param since when this object was made, by System.nanoTime
+   * @param since when this object was made, by {@link Environment#nanos}
    */
   public record Held(LentRegion region, NodeId home, long number, long since) {
     Held(LentRegion region, NodeId home) {
-      this(region, home, region.slot().copyNumber(), System.nanoTime());
+      this(region, home, region.slot().copyNumber(), region.context().environment().nanos());
     }
 
     /**
@@ -49,10 +60,29 @@ public final class BackupReplicas {
     }
   }
 
-  BackupReplicas(SlotTable slots, RegionContext host, InstantSource clock) {
+  BackupReplicas(SlotTable slots, RegionContext host) {
     this.slots = slots;
-    this.host = host.withAllowances(new Allowances());
-    this.clock = clock;
+    this.host = host.withoutQuotas();
+    this.lock = host.environment().newLock();
+  }
+
+  /** Meanwhile, no other thread makes, adopts, promotes or drops a backup, or makes a region. */
+  public void runUnderLock(Runnable task) {
+    lock.lock();
+    try {
+      task.run();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  <T extends @Nullable Object> T underLock(Supplier<T> task) {
+    lock.lock();
+    try {
+      return task.get();
+    } finally {
+      lock.unlock();
+    }
   }
 
   /**
@@ -66,21 +96,24 @@ public final class BackupReplicas {
     return held.region;
   }
 
-  /** Begins an empty copy. Earlier ones of the same region are dropped. */
-  synchronized void make(InodeId inode, long number, NodeId home) {
+  /** Begins an empty copy. Earlier ones of the same region are dropped. Under the lock. */
+  void make(InodeId inode, long number, NodeId home) {
     Held former = copies.get(inode);
     if (former != null && former.pendingVersion() != 0) {
       throw new FsException(Errno.EBUSY, "this host is getting the spill-over of file " + inode);
     }
     drop(inode);
-    RegionSlot slot = slots.occupy(inode, clock.instant());
+    RegionSlot slot = slots.occupy(inode, host.environment().timeOfDay());
     slot.setCopyNumber(number);
     slot.setState(Slot.IS_COPY);
-    copies.put(inode, new Held(new LentRegion(inode, slot, host, clock), home));
+    copies.put(inode, new Held(new LentRegion(inode, slot, host), home));
   }
 
-  /** Begins a pending replica. Hosts that come here for the part wait until its role is known. */
-  synchronized void makePending(InodeId inode, long number, long layoutVersion) {
+  /**
+   * Begins a pending replica, under the lock. Hosts that come here for the part wait until its role
+   * is known.
+   */
+  void makePending(InodeId inode, long number, long layoutVersion) {
     make(inode, number, NodeId.NONE);
     LentRegion region = find(inode, number);
     region.role().become(Role.CANDIDATE);
@@ -104,17 +137,22 @@ public final class BackupReplicas {
    * Gives a copy to a new home. Former homes, and hosts with their write leases, cannot change it
    * any more.
    */
-  public synchronized CopyAdopted adopt(InodeId inode, long number, NodeId home, long size) {
+  public CopyAdopted adopt(InodeId inode, long number, NodeId home, long size) {
+    return underLock(() -> adoptLocked(inode, number, home, size));
+  }
+
+  private CopyAdopted adoptLocked(InodeId inode, long number, NodeId home, long size) {
     Held held = copies.get(inode);
     if (held == null) {
       throw new FsException(Errno.EIO, "there is no copy of region " + inode);
     }
-    if (isReplacingHome(inode)) {
+    if (isCandidate(inode)) {
       throw new FsException(Errno.EAGAIN, "this host may be the home of region " + inode);
     }
     LentRegion region = held.region;
     KnownAppends appends = region.changes().appends();
-    synchronized (appends) {
+    appends.changing().lock();
+    try {
       if (region.slot().copyNumber() != number) { // else the call was repeated
         renumber(inode, region.slot().copyNumber(), number);
         copies.put(inode, new Held(region, home));
@@ -124,11 +162,16 @@ public final class BackupReplicas {
       }
       long kept = region.slot().size();
       return CopyAdopted.newBuilder().setSize(kept).addAllAppends(appends.keepBelow(kept)).build();
+    } finally {
+      appends.changing().unlock();
     }
   }
 
-  /** Makes a copy of a region whose home this host was until now. Nobody can use the region. */
-  synchronized void keep(LentRegion former) {
+  /**
+   * Makes a copy of a region whose home this host was until now, under the lock. Nobody can use the
+   * region.
+   */
+  void keep(LentRegion former) {
     RegionSlot slot = former.slot();
     former.handOn();
     slot.setCopyNumber(0);
@@ -138,14 +181,14 @@ public final class BackupReplicas {
 
   /** Takes over the copy of a former process. */
   void recover(RegionSlot slot) {
-    recover(slot, KnownAppends.fromNowOn(), null);
+    recover(slot, KnownAppends.fromNowOn(host.environment()), null);
   }
 
   private void recover(RegionSlot slot, KnownAppends appends, @Nullable RegionShape former) {
     if (slot.isDirect()) {
       slot.sizeWord().beginEpoch(Long.MAX_VALUE, false); // it was marked so while the region moved
     }
-    LentRegion region = new LentRegion(slot.inode(), slot, host, clock, appends);
+    LentRegion region = new LentRegion(slot.inode(), slot, host, appends);
     recoverMemory(region, slot.inode());
     if (former != null) {
       region.shape().succeed(former);
@@ -159,9 +202,12 @@ public final class BackupReplicas {
     }
   }
 
-  public synchronized void belongsTo(InodeId inode, Held seen, NodeId home) {
-    replacesNoHome(inode);
-    copies.replace(inode, seen, new Held(seen.region, home));
+  public void assignTo(InodeId inode, Held seen, NodeId home) {
+    runUnderLock(
+        () -> {
+          endCandidacy(inode);
+          copies.replace(inode, seen, new Held(seen.region, home));
+        });
   }
 
   public boolean has(InodeId inode) {
@@ -178,25 +224,34 @@ public final class BackupReplicas {
     return copies;
   }
 
-  public synchronized void drop(InodeId inode, Held seen) {
-    if (seen.equals(copies.get(inode))) {
-      drop(inode);
-    }
+  public void drop(InodeId inode, Held seen) {
+    runUnderLock(
+        () -> {
+          if (seen.equals(copies.get(inode))) {
+            drop(inode);
+          }
+        });
   }
 
-  synchronized void drop(InodeId inode) {
-    Held held = copies.remove(inode);
-    if (held != null) {
-      held.region.drop(slots, false);
-    }
+  void drop(InodeId inode) {
+    runUnderLock(
+        () -> {
+          Held held = copies.remove(inode);
+          if (held != null) {
+            held.region.drop(slots, false);
+          }
+        });
   }
 
   /** Drops a copy with this number, if there is one. */
-  public synchronized void drop(InodeId inode, long number) {
-    Held held = copies.get(inode);
-    if (held != null && held.region.slot().copyNumber() == number) {
-      drop(inode);
-    }
+  public void drop(InodeId inode, long number) {
+    runUnderLock(
+        () -> {
+          Held held = copies.get(inode);
+          if (held != null && held.region.slot().copyNumber() == number) {
+            drop(inode);
+          }
+        });
   }
 
   /**
@@ -205,53 +260,62 @@ public final class BackupReplicas {
    *
    * @return false if the copy is not what it was
    */
-  public synchronized boolean replacesHome(InodeId inode, Held seen) {
-    if (!seen.equals(copies.get(inode))) {
-      return false;
-    }
-    if (seen.region.role().is(Role.BACKUP)) {
-      seen.region.role().become(Role.CANDIDATE);
-    }
-    return true;
+  public boolean becomeCandidate(InodeId inode, Held seen) {
+    return underLock(
+        () -> {
+          if (!seen.equals(copies.get(inode))) {
+            return false;
+          }
+          if (seen.region.role().is(Role.BACKUP)) {
+            seen.region.role().become(Role.CANDIDATE);
+          }
+          return true;
+        });
   }
 
   /** This host is not the primary after all. */
-  public synchronized void replacesNoHome(InodeId inode) {
-    Held held = copies.get(inode);
-    if (held != null && held.region.role().is(Role.CANDIDATE)) {
-      held.region.role().become(Role.BACKUP);
-    }
+  public void endCandidacy(InodeId inode) {
+    runUnderLock(
+        () -> {
+          Held held = copies.get(inode);
+          if (held != null && held.region.role().is(Role.CANDIDATE)) {
+            held.region.role().become(Role.BACKUP);
+          }
+        });
   }
 
-  public boolean isReplacingHome(InodeId inode) {
+  public boolean isCandidate(InodeId inode) {
     Held held = copies.get(inode);
     return held != null && held.region.role().is(Role.CANDIDATE);
   }
 
   /**
    * Gives the memory of a candidate to a new region, which is {@link Role#UNDECIDED}. The former
-   * primary cannot reach it any more.
+   * primary cannot reach it any more. The caller holds the lock.
    *
    * @param context of the new region
    * @param publish lets others find the region, before they miss the backup
    * @return null if the backup is not what it was
    */
-  synchronized @Nullable LentRegion promote(
+  @Nullable LentRegion promote(
       InodeId inode, Held seen, RegionContext context, Consumer<LentRegion> publish) {
-    if (!replacesHome(inode, seen)) {
+    if (!becomeCandidate(inode, seen)) {
       return null;
     }
     KnownAppends appends = seen.region.changes().appends();
     RegionSlot slot = seen.region.slot();
     try {
       seen.region.shape().trim();
-      synchronized (appends) {
+      appends.changing().lock();
+      try {
         seen.region.handOn();
+      } finally {
+        appends.changing().unlock();
       }
       slot.shrinkTo(Long.MAX_VALUE);
       slot.setWantsCopies(true); // there is no written range
       seen.region.role().become(Role.UNDECIDED);
-      LentRegion region = new LentRegion(inode, slot, context, clock, appends);
+      LentRegion region = new LentRegion(inode, slot, context, appends);
       region.appendTurn().inherit();
       recoverMemory(region, inode);
       region.shape().succeed(seen.region.shape());

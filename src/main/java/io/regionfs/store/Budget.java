@@ -1,5 +1,8 @@
 package io.regionfs.store;
 
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -12,6 +15,9 @@ final class Budget {
   /** Null: nothing else uses the bytes that are not reserved. */
   private volatile @Nullable BooleanSupplier reclaim;
 
+  private final AtomicInteger directRegions = new AtomicInteger();
+  private final List<Runnable> watchers = new CopyOnWriteArrayList<>();
+
   Budget(long limitBytes) {
     this.limitBytes = limitBytes;
   }
@@ -22,6 +28,30 @@ final class Budget {
    */
   void reclaimBy(BooleanSupplier now) {
     reclaim = now;
+  }
+
+  /**
+   * @param watcher is called when regions get memory or become direct, and must not wait
+   */
+  void watchBy(Runnable watcher) {
+    watchers.add(watcher);
+  }
+
+  private void tellWatchers() {
+    for (int i = 0; i < watchers.size(); i++) {
+      watchers.get(i).run();
+    }
+  }
+
+  /** A region has become direct, or has ceased to be. */
+  void onDirect(boolean direct) {
+    directRegions.addAndGet(direct ? 1 : -1);
+    tellWatchers();
+  }
+
+  /** Whether the kernel may allocate and free memory of a region, which it tells nobody. */
+  boolean hasDirectRegions() {
+    return directRegions.get() > 0;
   }
 
   long limitBytes() {
@@ -37,6 +67,7 @@ final class Budget {
     if (!take(bytes)) {
       return false;
     }
+    tellWatchers();
     BooleanSupplier borrowers = reclaim;
     if (bytes == 0 || borrowers == null || borrowers.getAsBoolean()) {
       return true;
@@ -65,6 +96,7 @@ final class Budget {
    */
   void count(long bytes) {
     used.addAndGet(bytes);
+    tellWatchers();
   }
 
   void release(long bytes) {

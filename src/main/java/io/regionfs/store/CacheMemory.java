@@ -7,8 +7,6 @@ import io.regionfs.verbs.Fabric;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.InstantSource;
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,11 +52,12 @@ final class CacheMemory implements AutoCloseable {
     BackingFiles files = new BackingFiles(directory, options.hugePages());
     context =
         new RegionContext(
+            host.environment(),
             files,
             new Budget(Long.MAX_VALUE),
             new MappedChunks(files, MAPPINGS),
             host.exposures(),
-            new Allowances(),
+            new Allowances(host.environment()),
             host.atomics(),
             host.loopback(),
             host.leftMappings());
@@ -73,11 +72,11 @@ final class CacheMemory implements AutoCloseable {
   }
 
   /** An empty region that other hosts reach as they reach a backup, by a random number. */
-  LentRegion newRegion(InodeId inode, InstantSource clock) {
-    RegionSlot slot = slots.occupy(inode, clock.instant());
-    slot.setCopyNumber(ThreadLocalRandom.current().nextLong() | 1);
+  LentRegion newRegion(InodeId inode) {
+    RegionSlot slot = slots.occupy(inode, context.environment().timeOfDay());
+    slot.setCopyNumber(context.environment().random().nextLong() | 1);
     slot.setState(Slot.IS_COPY);
-    return new LentRegion(inode, slot, context, clock);
+    return new LentRegion(inode, slot, context);
   }
 
   private void discard() {

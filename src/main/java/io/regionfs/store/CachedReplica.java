@@ -30,7 +30,9 @@ public final class CachedReplica {
 
   private volatile int presentCount;
 
-  /** Set under the monitor, so the kernel never gets the file of an evicted replica. */
+  /** Threads in {@link #passThrough}. They hold the replica, so the kernel gets no evicted one. */
+  private volatile int passing;
+
   private volatile boolean evicted;
 
   private volatile boolean lastCopy;
@@ -173,14 +175,20 @@ public final class CachedReplica {
 
   /** As {@link Region#passThrough}; null unless the replica is whole. */
   public @Nullable BackingFile passThrough() {
-    BackingFile given;
     synchronized (this) {
-      given = evicted || !isWhole() ? null : region.passThrough();
+      if (evicted || !isWhole()) {
+        return null;
+      }
+      passing++;
     }
-    if (given != null) {
-      owner.mayBeHeld(this);
+    try {
+      return region.passThrough();
+    } finally {
+      synchronized (this) {
+        passing--;
+      }
+      owner.onHoldChanged(this);
     }
-    return given;
   }
 
   /** Whether programs have it open or mapped by passthrough. Evicting it would free nothing. */
@@ -195,15 +203,16 @@ public final class CachedReplica {
 
   public void setLastCopy(boolean now) {
     synchronized (this) {
+      if (lastCopy == now) {
+        return;
+      }
       lastCopy = now;
     }
-    if (now) {
-      owner.mayBeHeld(this);
-    }
+    owner.onHoldChanged(this);
   }
 
   boolean isHeld() {
-    return !evicted && (lastCopy || isUsedByKernel());
+    return !evicted && (lastCopy || passing > 0 || isUsedByKernel());
   }
 
   /** The top directory of the file's cache; null if the file has a home. */

@@ -5,12 +5,12 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.DeferredTask;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
-import java.time.InstantSource;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -19,9 +19,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Predicate;
@@ -40,12 +37,12 @@ public final class CachedReplicas implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(CachedReplicas.class);
 
   /** How often memory is given to programs that write by passthrough, and so ask nobody. */
-  private static final long TRIM_MILLIS = 100;
+  private static final Duration TRIM_PERIOD = Duration.ofMillis(100);
 
   private final LentMemoryOptions options;
   private final Fabric fabric;
   private final RegionContext host;
-  private final InstantSource clock;
+
   private final Counts counts = new Counts();
   private final LongAdder evictions = new LongAdder();
   private final Map<InodeId, CachedReplica> replicas = new ConcurrentHashMap<>();
@@ -53,8 +50,7 @@ public final class CachedReplicas implements AutoCloseable {
   /** Has all that are held. */
   private final Set<CachedReplica> perhapsHeld = ConcurrentHashMap.newKeySet();
 
-  private final ScheduledExecutorService trimmer =
-      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("cache-trim"));
+  private final DeferredTask trimmer;
 
   /** The tmpfs of the regions; null if others use it too, and the kernel writes nothing there. */
   private final @Nullable FileStore lentTmpfs;
@@ -88,16 +84,16 @@ public final class CachedReplicas implements AutoCloseable {
     }
   }
 
-  CachedReplicas(LentMemoryOptions options, Fabric fabric, RegionContext host, InstantSource clock)
-      throws IOException {
+  CachedReplicas(LentMemoryOptions options, Fabric fabric, RegionContext host) throws IOException {
     this.options = options;
     this.fabric = fabric;
     this.host = host;
-    this.clock = clock;
+    this.trimmer = new DeferredTask(host.environment(), "cache-trim", this::trim);
     this.lentTmpfs =
         options.files().equals(options.directory()) ? null : Files.getFileStore(options.files());
     MemoryDirectory.deleteCached(options.directory().resolve(MemoryDirectory.CACHED));
     host.budget().reclaimBy(this::reclaim);
+    host.budget().watchBy(this::requestTrim);
   }
 
   public @Nullable CachedReplica find(InodeId inode) {
@@ -131,12 +127,12 @@ public final class CachedReplicas implements AutoCloseable {
   }
 
   /** A program has opened the file. */
-  public synchronized void used(CachedReplica replica) {
+  public synchronized void onOpened(CachedReplica replica) {
     order.used(replica);
   }
 
   /** The replica gets its bytes from the origin, so no other host has them. */
-  public synchronized void loadsFromOrigin(CachedReplica replica) {
+  public synchronized void onLoadFromOrigin(CachedReplica replica) {
     if (replica.isDuplicate()) {
       replica.setNoDuplicate();
       order.reclassified(replica);
@@ -162,6 +158,7 @@ public final class CachedReplicas implements AutoCloseable {
       return null;
     } finally {
       evicted.forEach(this::free);
+      requestTrim();
     }
   }
 
@@ -180,7 +177,7 @@ public final class CachedReplicas implements AutoCloseable {
         victims = victims(needed, ofPrefetch.and(one -> !one.isDuplicate()));
       }
       if (bytesOf(victims) >= needed && evict(victims, evicted) >= needed) {
-        replica = new CachedReplica(this, file, cached, memory().newRegion(file.inode(), clock));
+        replica = new CachedReplica(this, file, cached, memory().newRegion(file.inode()));
         replica.askedForBy(ticket);
         bytes.addAndGet(replica.bytes());
         order.added(replica);
@@ -203,13 +200,11 @@ public final class CachedReplicas implements AutoCloseable {
   }
 
   @GuardedBy("this")
-  @SuppressWarnings("FutureReturnValueIgnored") // the task reports its own failures
   private CacheMemory memory() throws IOException {
     CacheMemory made = memory;
     if (made == null) {
       made = new CacheMemory(options, fabric, host);
       memory = made;
-      trimmer.scheduleWithFixedDelay(this::trim, 0, TRIM_MILLIS, TimeUnit.MILLISECONDS);
     }
     return made;
   }
@@ -326,7 +321,17 @@ public final class CachedReplicas implements AutoCloseable {
     }
   }
 
+  private void requestTrim() {
+    if (bytes.get() > 0 || uncountedBytes > 0) {
+      trimmer.runWithin(TRIM_PERIOD);
+    }
+  }
+
+  /** Runs again while programs can change the memory without a word to this process. */
   private void trim() {
+    if (host.budget().hasDirectRegions()) {
+      requestTrim();
+    }
     try {
       if (lentTmpfs != null && bytes.get() > 0) {
         long used = lentTmpfs.getTotalSpace() - lentTmpfs.getUnallocatedSpace();
@@ -341,8 +346,9 @@ public final class CachedReplicas implements AutoCloseable {
     }
   }
 
-  void mayBeHeld(CachedReplica replica) {
+  void onHoldChanged(CachedReplica replica) {
     perhapsHeld.add(replica);
+    trimmer.runWithin(TRIM_PERIOD);
   }
 
   private void countHeld() {
@@ -354,6 +360,9 @@ public final class CachedReplicas implements AutoCloseable {
       if (replica.isHeld()) { // perhaps again
         perhapsHeld.add(replica);
         sum += replica.bytes();
+        if (replica.isUsedByKernel()) {
+          trimmer.runWithin(TRIM_PERIOD); // nobody says when that ends
+        }
       }
     }
     heldBytes = sum;
@@ -398,14 +407,7 @@ public final class CachedReplicas implements AutoCloseable {
     synchronized (this) {
       closed = true;
     }
-    trimmer.shutdown();
-    try {
-      if (!trimmer.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("a cached copy is still being evicted");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    trimmer.close();
     for (CachedReplica replica : all()) {
       replica.evictAnyway();
       free(replica);

@@ -3,6 +3,7 @@ package io.regionfs.store;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.RegisteredMemory;
@@ -31,7 +32,7 @@ final class Exposures implements AutoCloseable {
   private final long pinBudgetBytes;
   private final int limit;
   private final long maxBytes;
-  private final PinWatch pins = new PinWatch(() -> closeThoseWithLostPages(all()));
+  private final PinWatch pins;
 
   @GuardedBy("this")
   private final LinkedHashSet<Exposure> leastRecentFirst = new LinkedHashSet<>();
@@ -43,7 +44,8 @@ final class Exposures implements AutoCloseable {
   @GuardedBy("this")
   private int count;
 
-  Exposures(Fabric fabric, long pinBudgetBytes, int limit) {
+  Exposures(Environment environment, Fabric fabric, Budget budget, long pinBudgetBytes, int limit) {
+    this.pins = new PinWatch(environment, budget, () -> closeThoseWithLostPages(all()));
     this.fabric = fabric;
     this.pinBudgetBytes = pinBudgetBytes;
     this.limit = limit;

@@ -2,20 +2,20 @@ package io.regionfs.store;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.posix.Threads;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.DeferredTask;
+import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
 import java.util.WeakHashMap;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Makes huge pages in the background, only of ranges that hold memory throughout. So no region gets
  * more memory by this, sparse files stay sparse, and the budget stays correct. A region's turn
- * comes when its memory has not changed from one round to the next.
+ * comes when its memory has not changed from one round to the next. Rounds are made only while
+ * memory changes, or may change in a direct region.
  */
 final class HugePageMaker implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(HugePageMaker.class);
@@ -23,17 +23,26 @@ final class HugePageMaker implements AutoCloseable {
   private static final Duration AFTER_NO_MEMORY = Duration.ofMinutes(1);
 
   /**
-   * The thread rests this many times as long as a round took, so that very many regions do not
-   * cause a constant load.
+   * The task rests this many times as long as a round took, so that very many regions do not cause
+   * a constant load.
    */
   private static final int REST_PER_WORK = 20;
 
+  private final Environment environment;
+  private final Budget budget;
   private final Collection<LentRegion> regions;
-  private final Thread thread;
+  private final DeferredTask rounds;
+  private volatile Duration pause = ROUND;
+
+  /** Whether the kernel never makes huge pages here. */
+  private volatile boolean impossible;
+
+  /** Whether the last round has found a region whose turn may come in the next. */
+  private boolean changed;
 
   /**
    * The progress with each region that holds enough memory for a huge page. Used only by {@link
-   * #thread}, or by the thread of a test.
+   * #rounds}, or by the thread of a test.
    */
   private final Map<LentRegion, Progress> progress = new WeakHashMap<>();
 
@@ -49,27 +58,35 @@ final class HugePageMaker implements AutoCloseable {
   /**
    * @param regions the regions of this host; the collection changes as regions come and go
    */
-  HugePageMaker(Collection<LentRegion> regions) {
+  HugePageMaker(RegionContext host, Collection<LentRegion> regions) {
+    this.environment = host.environment();
+    this.budget = host.budget();
     this.regions = regions;
-    this.thread = DaemonThreads.create(this::work, "regionfs-huge-pages");
+    this.rounds = new DeferredTask(environment, "regionfs-huge-pages", this::work);
   }
 
   void start() {
-    thread.start();
+    budget.watchBy(() -> rounds.runWithin(pause));
+    rounds.runWithin(pause);
   }
 
   private void work() {
+    if (impossible) {
+      return;
+    }
     try {
-      while (true) {
-        long before = System.nanoTime();
-        boolean enough = round();
-        long restNanos = (System.nanoTime() - before) * REST_PER_WORK;
-        Duration least = enough ? ROUND : AFTER_NO_MEMORY;
-        TimeUnit.NANOSECONDS.sleep(Math.max(restNanos, least.toNanos()));
+      long before = environment.nanos();
+      boolean enough = round();
+      long restNanos = (environment.nanos() - before) * REST_PER_WORK;
+      Duration least = enough ? ROUND : AFTER_NO_MEMORY;
+      pause = Duration.ofNanos(Math.max(restNanos, least.toNanos()));
+      if (!enough || budget.hasDirectRegions() || changed) {
+        rounds.runWithin(pause);
       }
     } catch (InterruptedException e) {
       LOG.debug("no more huge pages are made");
     } catch (FsException e) {
+      impossible = true;
       LOG.info("No huge pages are made: {}", e.getMessage());
     }
   }
@@ -81,6 +98,7 @@ final class HugePageMaker implements AutoCloseable {
    * @throws FsException EINVAL if the kernel never makes huge pages here
    */
   boolean round() throws InterruptedException {
+    changed = false;
     for (LentRegion region : regions) {
       if (!look(region)) {
         return false;
@@ -98,6 +116,7 @@ final class HugePageMaker implements AutoCloseable {
       Progress of = progress.computeIfAbsent(region, any -> new Progress());
       if (mark != of.seen) {
         of.seen = mark;
+        changed = true;
       } else if (mark != of.done) {
         collapse(region);
         of.done = mark;
@@ -122,7 +141,6 @@ final class HugePageMaker implements AutoCloseable {
 
   @Override
   public void close() {
-    thread.interrupt();
-    Threads.joinUninterruptibly(thread);
+    rounds.close();
   }
 }

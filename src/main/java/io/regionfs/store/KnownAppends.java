@@ -5,10 +5,12 @@ import io.regionfs.model.AppendIds;
 import io.regionfs.proto.EarlierAppends;
 import io.regionfs.proto.KnownAppend;
 import io.regionfs.restart.AppendRecords.Made;
+import io.regionfs.threads.Environment;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.locks.Lock;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -21,19 +23,32 @@ public final class KnownAppends {
   /** So many fit a message. */
   private static final int MOST_LANES = 1024;
 
+  private final Environment environment;
+  private final Lock changing;
+
   /** By lane, the oldest first. Null unless the region has had backups, or has been one. */
   @GuardedBy("this")
   private @Nullable Map<Long, Made> lanes;
 
-  /** Appends may be missing that began before this {@link System#nanoTime}. Null: none is. */
+  /** Appends may be missing that began before this {@link Environment#nanos}. Null: none is. */
   @GuardedBy("this")
   private @Nullable Long completeSince;
 
+  KnownAppends(Environment environment) {
+    this.environment = environment;
+    this.changing = environment.newLock();
+  }
+
   /** For a region that an earlier process has had. */
-  static KnownAppends fromNowOn() {
-    KnownAppends known = new KnownAppends();
-    known.missUntil(System.nanoTime());
+  static KnownAppends fromNowOn(Environment environment) {
+    KnownAppends known = new KnownAppends(environment);
+    known.missUntil(environment.nanos());
     return known;
+  }
+
+  /** Held while an append is made and added, so that a backup changes hands only in between. */
+  Lock changing() {
+    return changing;
   }
 
   public synchronized @Nullable Long find(long id) {
@@ -43,7 +58,7 @@ public final class KnownAppends {
 
   /** Whether an append would be known that began so many nanoseconds ago. */
   synchronized boolean reachBack(long nanos) {
-    return completeSince == null || System.nanoTime() - completeSince >= nanos;
+    return completeSince == null || environment.nanos() - completeSince >= nanos;
   }
 
   private synchronized void missUntil(long nanos) {
@@ -77,7 +92,7 @@ public final class KnownAppends {
    */
   public void add(long id, long offset) {
     if (id != 0) {
-      add(new Made(id, offset, System.nanoTime()));
+      add(new Made(id, offset, environment.nanos()));
     }
   }
 
@@ -108,7 +123,7 @@ public final class KnownAppends {
    * @param recorded what this host has appended to the region, also while that had no backups
    */
   synchronized EarlierAppends forBackup(List<Made> recorded) {
-    KnownAppends both = new KnownAppends();
+    KnownAppends both = new KnownAppends(environment);
     if (completeSince != null) {
       both.missUntil(completeSince);
     }
@@ -129,14 +144,14 @@ public final class KnownAppends {
     return EarlierAppends.newBuilder()
         .addAllAppends(all().stream().map(KnownAppends::message).toList())
         .setCompleteNanos(
-            completeSince == null ? 0 : Math.max(1, System.nanoTime() - completeSince))
+            completeSince == null ? 0 : Math.max(1, environment.nanos() - completeSince))
         .build();
   }
 
   /** Takes the result of {@link #forBackup}. No append is made meanwhile. */
   public synchronized void take(EarlierAppends primarys) {
     long nanos = primarys.getCompleteNanos();
-    completeSince = nanos == 0 ? null : System.nanoTime() - nanos;
+    completeSince = nanos == 0 ? null : environment.nanos() - nanos;
     primarys.getAppendsList().forEach(one -> add(one.getId(), one.getOffset()));
   }
 }

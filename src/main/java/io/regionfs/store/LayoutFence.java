@@ -4,12 +4,13 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NotPrimaryException;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * Keeps hosts away from a region that know an older layout of its file. The least version is in the
@@ -23,7 +24,7 @@ import java.util.concurrent.locks.LockSupport;
  */
 public final class LayoutFence {
   private static final long DRAIN_NANOS = TimeUnit.SECONDS.toNanos(3);
-  private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+  private static final Duration PAUSE = Duration.ofMillis(1);
 
   private final LentRegion region;
 
@@ -102,16 +103,25 @@ public final class LayoutFence {
     return List.copyOf(earlier);
   }
 
-  private void enforce(long version) {
-    long start = System.nanoTime();
+  private void awaitEarlierOperations() {
+    Environment environment = region.context().environment();
+    long start = environment.nanos();
     for (Operations operations : beginCounting()) {
       while (operations.count.get() > 0) {
-        if (System.nanoTime() - start > DRAIN_NANOS || Thread.currentThread().isInterrupted()) {
+        if (environment.nanos() - start > DRAIN_NANOS || Thread.currentThread().isInterrupted()) {
           throw new FsException(Errno.EBUSY, "an operation on the file does not end");
         }
-        LockSupport.parkNanos(PAUSE_NANOS);
+        try {
+          environment.sleep(PAUSE);
+        } catch (InterruptedException e) {
+          Thread.currentThread().interrupt();
+        }
       }
     }
+  }
+
+  private void enforce(long version) {
+    awaitEarlierOperations();
     ChangeOrder order = region.changes().order();
     if (order != null) {
       order.recallWriteLease(); // calls under a lease name no version

@@ -33,8 +33,8 @@ final class LentFile implements BackingFile {
   }
 
   @Override
-  public synchronized boolean metFullMemory() {
-    return !closed && mode.metFullMemory();
+  public synchronized boolean takeFullMemoryMark() {
+    return !closed && mode.takeFullMemoryMark();
   }
 
   @Override
@@ -46,20 +46,23 @@ final class LentFile implements BackingFile {
 
   /** Asks the file for its state only once. */
   @Override
-  public synchronized @Nullable Instant end() {
-    if (closed) {
-      return null;
-    }
-    close();
-    return mode.wasReadAt();
+  public @Nullable Instant end() {
+    return endOnce() ? mode.wasReadAt() : null;
   }
 
   @Override
-  public synchronized void close() {
-    if (closed) {
-      return;
+  public void close() {
+    boolean unused = endOnce();
+  }
+
+  private boolean endOnce() {
+    synchronized (this) {
+      if (closed) {
+        return false;
+      }
+      closed = true;
     }
-    closed = true;
     region.endPassThrough(mode);
+    return true;
   }
 }

@@ -15,6 +15,7 @@ import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.restart.AppendRecords;
 import io.regionfs.restart.MountRecords;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
@@ -23,9 +24,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.time.Duration;
-import java.time.InstantSource;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -52,7 +51,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ol>
  *   <li>the region's turn to append ({@link AppendLock})
- *   <li>the monitor of {@link BackupReplicas}, while a region becomes a copy or the other way round
+ *   <li>the lock of {@link BackupReplicas}, while a region becomes a copy or the other way round
+ *   <li>{@link KnownAppends#changing}
  *   <li>the region's lock
  *   <li>the lock of {@link MappedChunks}, {@link Exposures}, {@link SlotTable} or {@link
  *       LoopbackAtomics}, never two of them
@@ -63,6 +63,7 @@ public final class LentMemory implements Regions {
 
   private static final int MOST_DEPARTURES = 4096;
 
+  private final Environment environment;
   private final MemoryDirectory directory;
   private final SlotTable slots;
   private final RegionContext host;
@@ -70,8 +71,8 @@ public final class LentMemory implements Regions {
   private final Staging staging;
   private final SmallFileReplies smallFiles;
   private final IntFunction<TransferBuffer> buffers;
-  private final InstantSource clock;
-  private final long generation = new SecureRandom().nextLong();
+
+  private final long generation;
   private final ConcurrentMap<InodeId, LentRegion> regions = new ConcurrentHashMap<>();
 
   /**
@@ -82,7 +83,7 @@ public final class LentMemory implements Regions {
   /** Regions whose files programs went on using after the former process had ended. */
   private final Set<InodeId> stillUsed = new HashSet<>();
 
-  private final HugePageMaker hugePages = new HugePageMaker(regions.values());
+  private final HugePageMaker hugePages;
 
   private final ByteCounts traffic = new ByteCounts();
 
@@ -118,18 +119,23 @@ public final class LentMemory implements Regions {
       RegionContext host,
       CachedReplicas cached,
       Fabric fabric,
-      IntFunction<TransferBuffer> buffers,
-      InstantSource clock) {
+      IntFunction<TransferBuffer> buffers) {
+    this.environment = host.environment();
     this.directory = directory;
     this.slots = slots;
     this.host = host;
     this.loopback = host.loopback();
     this.cached = cached;
-    this.staging = new Staging(fabric, Access.REMOTE_WRITE);
-    this.smallFiles = new SmallFileReplies(fabric);
+    this.staging = new Staging(environment, fabric, Access.REMOTE_WRITE);
+    this.smallFiles = new SmallFileReplies(environment, fabric);
     this.buffers = buffers;
-    this.clock = clock;
-    this.held = new BackupReplicas(slots, host, clock);
+    this.generation = environment.random().nextLong();
+    this.hugePages = new HugePageMaker(host, regions.values());
+    this.held = new BackupReplicas(slots, host);
+  }
+
+  public Environment environment() {
+    return environment;
   }
 
   /**
@@ -142,23 +148,13 @@ public final class LentMemory implements Regions {
    * @throws IOException if the directory cannot be used, or another process uses it
    */
   @MustBeClosed
+  @SuppressWarnings("MustBeClosedChecker") // both are closed by the result, or here
   public static LentMemory open(
+      Environment environment,
       LentMemoryOptions options,
       Fabric fabric,
       InetSocketAddress self,
       IntFunction<TransferBuffer> buffers)
-      throws IOException {
-    return open(options, fabric, self, buffers, InstantSource.system());
-  }
-
-  @MustBeClosed
-  @SuppressWarnings("MustBeClosedChecker") // both are closed by the result, or here
-  public static LentMemory open(
-      LentMemoryOptions options,
-      Fabric fabric,
-      InetSocketAddress self,
-      IntFunction<TransferBuffer> buffers,
-      InstantSource clock)
       throws IOException {
     MemoryDirectory directory = MemoryDirectory.lock(options.directory());
     @Nullable SlotTable slots = null;
@@ -166,19 +162,22 @@ public final class LentMemory implements Regions {
     try {
       slots = SlotTable.open(options.directory().resolve(MemoryDirectory.SLOTS), fabric);
       BackingFiles files = new BackingFiles(options.files(), options.hugePages());
-      LoopbackAtomics loopback = new LoopbackAtomics(fabric, self);
+      LoopbackAtomics loopback = new LoopbackAtomics(environment, fabric, self);
+      Budget budget = new Budget(options.budgetBytes());
       RegionContext host =
           new RegionContext(
+              environment,
               files,
-              new Budget(options.budgetBytes()),
+              budget,
               new MappedChunks(files, options.maxMappings()),
-              new Exposures(fabric, options.pinBudgetBytes(), options.maxExposures()),
-              new Allowances(),
+              new Exposures(
+                  environment, fabric, budget, options.pinBudgetBytes(), options.maxExposures()),
+              new Allowances(environment),
               fabric.limits().atomics(),
               loopback,
-              new LingeringMappings());
-      CachedReplicas cached = new CachedReplicas(options, fabric, host, clock);
-      LentMemory memory = new LentMemory(directory, slots, host, cached, fabric, buffers, clock);
+              new LingeringMappings(environment));
+      CachedReplicas cached = new CachedReplicas(options, fabric, host);
+      LentMemory memory = new LentMemory(directory, slots, host, cached, fabric, buffers);
       memory.recover(options.files());
       if (options.hugePages()) {
         memory.hugePages.start();
@@ -216,7 +215,7 @@ public final class LentMemory implements Regions {
         held.recover(slot);
         continue;
       }
-      LentRegion region = new LentRegion(inode, slot, host, clock, KnownAppends.fromNowOn());
+      LentRegion region = new LentRegion(inode, slot, host, KnownAppends.fromNowOn(environment));
       region.appendTurn().inherit();
       if (hasFile && region.recover()) {
         stillUsed.add(inode);
@@ -266,7 +265,7 @@ public final class LentMemory implements Regions {
    * still had when this process began.
    */
   public Set<InodeId> stillUsed() {
-    return Set.copyOf(stillUsed);
+    return Collections.unmodifiableSet(stillUsed);
   }
 
   /** From now on appends are recorded. Called before anybody can append. */
@@ -334,7 +333,7 @@ public final class LentMemory implements Regions {
   public LentRegion find(InodeId inode) {
     LentRegion region = regions.get(inode);
     if (region == null) {
-      if (held.isReplacingHome(inode)) {
+      if (held.isCandidate(inode)) {
         throw new FsException(Errno.EAGAIN, "this host is becoming the home of region " + inode);
       }
       region = regions.get(inode); // it may have become so in between
@@ -367,15 +366,17 @@ public final class LentMemory implements Regions {
     if (found != null) {
       return found;
     }
-    synchronized (held) { // a copy has the same file as a region would
-      long left = departures.getOrDefault(inode, NotPrimaryException.UNKNOWN);
-      boolean outdated =
-          left != NotPrimaryException.UNKNOWN
-              && (layoutVersion < left || layoutVersion == ANY_LAYOUT);
-      return held.has(inode) || outdated
-          ? find(inode)
-          : regions.computeIfAbsent(inode, this::newRegion);
-    }
+    // A copy has the same file as a region would.
+    return held.underLock(
+        () -> {
+          long left = departures.getOrDefault(inode, NotPrimaryException.UNKNOWN);
+          boolean outdated =
+              left != NotPrimaryException.UNKNOWN
+                  && (layoutVersion < left || layoutVersion == ANY_LAYOUT);
+          return held.has(inode) || outdated
+              ? find(inode)
+              : regions.computeIfAbsent(inode, this::newRegion);
+        });
   }
 
   private LentRegion newRegion(InodeId inode) {
@@ -386,7 +387,7 @@ public final class LentMemory implements Regions {
       throw new FsException(Errno.EIO, "region " + inode + " was ended");
     }
     departures.remove(inode);
-    return new LentRegion(inode, slots.occupy(inode, clock.instant()), host, clock);
+    return new LentRegion(inode, slots.occupy(inode, environment.timeOfDay()), host);
   }
 
   /** 0 marks a free slot. */
@@ -444,9 +445,7 @@ public final class LentMemory implements Regions {
 
   /** Whether this host has a region or a copy of the file. */
   public boolean hasBytesOf(InodeId inode) {
-    synchronized (held) {
-      return held.has(inode) || regions.containsKey(inode);
-    }
+    return held.underLock(() -> held.has(inode) || regions.containsKey(inode));
   }
 
   /** To be asked only for a file of this home. Its writer may have ended before it came here. */
@@ -456,11 +455,12 @@ public final class LentMemory implements Regions {
 
   /** Begins the empty backup of a file that its primary has just made, if there is none yet. */
   public void makeFirstBackup(InodeId inode, long number, NodeId primary) {
-    synchronized (held) {
-      if (!hasBytesOf(inode)) {
-        held.make(inode, number, primary);
-      }
-    }
+    held.runUnderLock(
+        () -> {
+          if (!hasBytesOf(inode)) {
+            held.make(inode, number, primary);
+          }
+        });
   }
 
   public CachedReplicas cached() {
@@ -516,15 +516,16 @@ public final class LentMemory implements Regions {
     if (draining) {
       throw new FsException(Errno.ENOSPC, "the other host is being drained");
     }
-    synchronized (held) {
-      if (stale != null) {
-        abandon(inode, stale, NotPrimaryException.UNKNOWN);
-      }
-      if (regions.containsKey(inode)) {
-        throw new FsException(Errno.EAGAIN, "this host has just got a part of file " + inode);
-      }
-      held.make(inode, number, primary);
-    }
+    held.runUnderLock(
+        () -> {
+          if (stale != null) {
+            abandon(inode, stale, NotPrimaryException.UNKNOWN);
+          }
+          if (regions.containsKey(inode)) {
+            throw new FsException(Errno.EAGAIN, "this host has just got a part of file " + inode);
+          }
+          held.make(inode, number, primary);
+        });
   }
 
   /** As {@link Regions#beginPart}. The caller has checked the version. */
@@ -536,30 +537,29 @@ public final class LentMemory implements Regions {
     if (freeBytes() < bytes) {
       throw new FsException(Errno.ENOSPC, "the other host is full by now");
     }
-    synchronized (held) {
-      if (hasBytesOf(inode)) {
-        throw new FsException(Errno.EBUSY, "the other host has bytes of file " + inode);
-      }
-      held.makePending(inode, number, layoutVersion);
-    }
+    held.runUnderLock(
+        () -> {
+          if (hasBytesOf(inode)) {
+            throw new FsException(Errno.EBUSY, "the other host has bytes of file " + inode);
+          }
+          held.makePending(inode, number, layoutVersion);
+        });
   }
 
   /** Tells the service at once what a region uses, if a quota limits that. */
   public void reportUse(LentRegion region) {
-    host.allowances().freed(region.lentSlot());
+    host.allowances().onFreed(region.lentSlot());
   }
 
   /** As {@link BackupReplicas#promote}. */
   public @Nullable LentRegion promote(InodeId inode, BackupReplicas.Held seen) {
-    return held.promote(
-        inode,
-        seen,
-        host,
+    Consumer<LentRegion> publish =
         region -> {
           regions.put(inode, region);
           departures.remove(inode);
-          host.allowances().promoted(region.lentSlot());
-        });
+          host.allowances().onPromoted(region.lentSlot());
+        };
+    return held.<@Nullable LentRegion>underLock(() -> held.promote(inode, seen, host, publish));
   }
 
   /** Keeps a region as a backup, because this version of the layout has promoted another host. */
@@ -573,16 +573,17 @@ public final class LentMemory implements Regions {
   }
 
   private void depart(InodeId inode, LentRegion region, long version, Runnable end) {
-    synchronized (held) {
-      region.leftInVersion(version);
-      synchronized (departures) {
-        departures.put(inode, version);
-        if (departures.size() > MOST_DEPARTURES) {
-          departures.remove(departures.keySet().iterator().next());
-        }
-      }
-      remove(inode, region, false, end);
-    }
+    held.runUnderLock(
+        () -> {
+          region.leftInVersion(version);
+          synchronized (departures) {
+            departures.put(inode, version);
+            if (departures.size() > MOST_DEPARTURES) {
+              departures.remove(departures.keySet().iterator().next());
+            }
+          }
+          remove(inode, region, false, end);
+        });
   }
 
   /**
@@ -715,6 +716,19 @@ public final class LentMemory implements Regions {
   @Override
   public long freeBytes() {
     return offeredBytes() - takenBytes();
+  }
+
+  /**
+   * Adds a listener that is told that memory was taken, or that {@link #mayGrowUnseen} has become
+   * true. The listener runs under the locks of regions, so it must be quick and must not wait.
+   */
+  public void whenMemoryIsTaken(Runnable listener) {
+    host.budget().watchBy(listener);
+  }
+
+  /** Whether the kernel has files by passthrough, to which it gives memory without asking. */
+  public boolean mayGrowUnseen() {
+    return host.budget().hasDirectRegions();
   }
 
   /** The memory that new files cannot get: that of regions, backups and held cached replicas. */

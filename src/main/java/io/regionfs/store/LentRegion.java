@@ -9,10 +9,10 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
-import java.time.InstantSource;
+import io.regionfs.threads.Environment;
+import io.regionfs.verbs.Atomics;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,13 +35,13 @@ public final class LentRegion {
   private final InodeId inode;
 
   /** Tells this region from others of the same inode, here or at other homes. */
-  private final long id = ThreadLocalRandom.current().nextLong();
+  private final long id;
 
-  private final long madeNanos = System.nanoTime();
+  private final long madeNanos;
   private final RegionSlot slot;
   private final RegionContext host;
   private final RegionMemory memory;
-  private final AppendLock appendTurn = new AppendLock();
+  private final AppendLock appendTurn;
   private final RegionLock lock;
   private final LentSlot lentSlot;
   private final LocalPageWriter overwrites;
@@ -53,31 +53,30 @@ public final class LentRegion {
   private final LayoutFence layoutFence;
   private final RegionReaders readers = new RegionReaders();
 
-  public LentRegion(InodeId inode, RegionSlot slot, RegionContext host, InstantSource clock) {
-    this(inode, slot, host, clock, new KnownAppends());
+  LentRegion(InodeId inode, RegionSlot slot, RegionContext host) {
+    this(inode, slot, host, new KnownAppends(host.environment()));
   }
 
   /**
    * @param appends that were made to the region before this object
    */
-  public LentRegion(
-      InodeId inode,
-      RegionSlot slot,
-      RegionContext host,
-      InstantSource clock,
-      KnownAppends appends) {
+  LentRegion(InodeId inode, RegionSlot slot, RegionContext host, KnownAppends appends) {
+    Environment environment = host.environment();
+    this.id = environment.random().nextLong();
+    this.madeNanos = environment.nanos();
+    this.appendTurn = new AppendLock(environment);
     this.changes = new RegionChanges(this, appends, slot.state() == Slot.IS_COPY);
     this.inode = inode;
     this.slot = slot;
     this.layoutFence = new LayoutFence(this);
     this.host = host;
     this.memory = new RegionMemory(inode, slot, host);
-    this.lock = new RegionLock(inode, memory, Role.foundIn(slot.state()));
-    this.lentSlot = new LentSlot(slot, lock, host, clock);
+    this.lock = new RegionLock(environment, inode, memory, Role.foundIn(slot.state()));
+    this.lentSlot = new LentSlot(slot, lock, host);
     this.overwrites = new LocalPageWriter(slot, memory, lock, lentSlot);
     this.shape = new RegionShape(slot, memory, lock, lentSlot);
     this.words = new LentWords(slot, memory, lock, lentSlot, host);
-    this.kernelUse = new PassthroughTracker(slot, memory, lock, lentSlot, shape, clock);
+    this.kernelUse = new PassthroughTracker(slot, memory, lock, lentSlot, shape, environment);
     this.role = new RegionRole(slot, memory, lock, lentSlot);
   }
 
@@ -101,7 +100,7 @@ public final class LentRegion {
 
   /** For how long this process has had it. A promotion makes a new object. */
   long ageNanos() {
-    return System.nanoTime() - madeNanos;
+    return host.environment().nanos() - madeNanos;
   }
 
   RegionContext context() {
@@ -119,6 +118,11 @@ public final class LentRegion {
 
   public RegionStat stat() {
     return lentSlot.stat();
+  }
+
+  /** Whether {@link #stat} would wait now. */
+  public boolean isBusy() {
+    return lock.isWantedExclusively() || (lentSlot.isDirect() && host.atomics() == Atomics.DEVICE);
   }
 
   public LocalPageWriter overwrites() {
@@ -496,7 +500,7 @@ public final class LentRegion {
 
   /** As far as copies and quotas are concerned. */
   public boolean mayPassThrough() {
-    return !changes.areCopiesWanted() && !host.allowances().isLimited(lentSlot);
+    return !changes.areCopiesWanted() && !host.allowances().askIfLimited(lentSlot);
   }
 
   /** To be called when the kernel has closed the file. Mappings may still use it. */

@@ -4,7 +4,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.verbs.Atomics;
 import java.time.Instant;
-import java.time.InstantSource;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -17,16 +16,14 @@ public final class LentSlot {
   private final RegionSlot slot;
   private final RegionLock lock;
   private final RegionContext host;
-  private final InstantSource clock;
 
   /** Not null while the region is direct. Changes under the exclusive lock. */
   private volatile @Nullable PassthroughMode direct;
 
-  LentSlot(RegionSlot slot, RegionLock lock, RegionContext host, InstantSource clock) {
+  LentSlot(RegionSlot slot, RegionLock lock, RegionContext host) {
     this.slot = slot;
     this.lock = lock;
     this.host = host;
-    this.clock = clock;
   }
 
   InodeId inode() {
@@ -113,7 +110,7 @@ public final class LentSlot {
     long held = heldBytes();
     operation.run();
     if (heldBytes() < held) {
-      host.allowances().freed(this);
+      host.allowances().onFreed(this);
     }
   }
 
@@ -123,8 +120,12 @@ public final class LentSlot {
   }
 
   /** The caller holds the exclusive lock. */
-  public void direct(@Nullable PassthroughMode mode) {
+  void direct(@Nullable PassthroughMode mode) {
+    boolean was = isDirect();
     direct = mode;
+    if (was != isDirect()) {
+      host.budget().onDirect(!was);
+    }
   }
 
   RegionStat stat() {
@@ -141,7 +142,7 @@ public final class LentSlot {
     lock.sharedToWriteSlot();
     try {
       sync(); // otherwise an earlier write would replace this mtime later
-      slot.setModified(mtime, clock.instant());
+      slot.setModified(mtime, host.environment().timeOfDay());
     } finally {
       lock.unlockShared();
     }
@@ -167,7 +168,7 @@ public final class LentSlot {
 
   /** Sets the times to now, after a change of the bytes. The caller holds the region's lock. */
   void touch() {
-    slot.modified(clock.instant());
+    slot.modified(host.environment().timeOfDay());
   }
 
   /**

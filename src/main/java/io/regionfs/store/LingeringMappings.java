@@ -1,9 +1,8 @@
 package io.regionfs.store;
 
-import io.regionfs.threads.DaemonThreads;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -18,13 +17,11 @@ final class LingeringMappings implements AutoCloseable {
   private static final long FIRST_MICROS = 500;
   private static final long LONGEST_MICROS = 1_000_000;
 
-  private final ScheduledThreadPoolExecutor executor =
-      new ScheduledThreadPoolExecutor(1, DaemonThreads.named("regionfs-left-mappings"));
+  private final Workers worker;
 
-  LingeringMappings() {
-    executor.setKeepAliveTime(10, TimeUnit.SECONDS);
-    executor.allowCoreThreadTimeOut(true);
-    executor.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
+  LingeringMappings(Environment environment) {
+
+    this.worker = new Workers(environment, "regionfs-left-mappings", 1);
   }
 
   /**
@@ -36,11 +33,7 @@ final class LingeringMappings implements AutoCloseable {
   }
 
   private void lookIn(long micros, PassthroughTracker region) {
-    try {
-      var unused = executor.schedule(() -> look(micros, region), micros, TimeUnit.MICROSECONDS);
-    } catch (RejectedExecutionException e) {
-      LOG.debug("the region is left to the next process", e);
-    }
+    worker.schedule(Duration.ofNanos(1000 * micros), () -> look(micros, region));
   }
 
   private void look(long micros, PassthroughTracker region) {
@@ -57,13 +50,6 @@ final class LingeringMappings implements AutoCloseable {
 
   @Override
   public void close() {
-    executor.shutdownNow();
-    try {
-      if (!executor.awaitTermination(10, TimeUnit.SECONDS)) {
-        LOG.warn("a region is still being taken back from the kernel");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    worker.closeAndAwait(Duration.ofSeconds(10));
   }
 }

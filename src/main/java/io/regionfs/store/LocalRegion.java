@@ -85,7 +85,7 @@ public final class LocalRegion implements Region {
   }
 
   private <T> T allocating(Supplier<T> operation) {
-    long start = System.nanoTime();
+    long start = region.context().environment().nanos();
     while (true) {
       try {
         return fenced(operation);

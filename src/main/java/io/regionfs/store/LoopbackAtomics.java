@@ -5,6 +5,7 @@ import io.regionfs.data.MappedBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.Fabric;
@@ -12,9 +13,11 @@ import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.TransferException.Reason;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.util.concurrent.ArrayBlockingQueue;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,11 +52,17 @@ final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
   /** The batch of one swap, and where the old value goes. */
   private record Place(Batch batch, long address, int key) {}
 
+  private final Environment environment;
   private final Fabric fabric;
   private final InetSocketAddress self;
   private final long patienceNanos;
-  private final ArrayBlockingQueue<Place> free = new ArrayBlockingQueue<>(PLACES);
-  private final ReentrantLock connecting = new ReentrantLock();
+  private final Lock connecting;
+  private final Lock places;
+  private final Condition placeFreed;
+
+  @GuardedBy("places")
+  private final Deque<Place> free = new ArrayDeque<>();
+
   private volatile @Nullable Connection current;
   private volatile boolean closed;
 
@@ -64,11 +73,16 @@ final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
    * @param fabric the caller closes it
    * @param self the address at which the fabric listens
    */
-  LoopbackAtomics(Fabric fabric, InetSocketAddress self) {
-    this(fabric, self, PATIENCE);
+  LoopbackAtomics(Environment environment, Fabric fabric, InetSocketAddress self) {
+    this(environment, fabric, self, PATIENCE);
   }
 
-  LoopbackAtomics(Fabric fabric, InetSocketAddress self, Duration patience) {
+  LoopbackAtomics(
+      Environment environment, Fabric fabric, InetSocketAddress self, Duration patience) {
+    this.environment = environment;
+    this.connecting = environment.newLock();
+    this.places = environment.newLock();
+    this.placeFreed = places.newCondition();
     this.fabric = fabric;
     this.self = self;
     this.patienceNanos = patience.toNanos();
@@ -76,19 +90,21 @@ final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
 
   @Override
   public void swap(Word word, long expected, long value) {
-    long until = System.nanoTime() + patienceNanos;
+    long until = environment.nanos() + patienceNanos;
     long pauseMillis = 0;
     // An interrupt during a swap would close the connection, which all swaps share.
     boolean interrupted = Thread.interrupted();
     try {
       do {
         try {
-          TimeUnit.MILLISECONDS.sleep(pauseMillis);
+          if (pauseMillis > 0) {
+            environment.sleep(Duration.ofMillis(pauseMillis));
+          }
           long unused = swapOnce(word, expected, value);
           return;
         } catch (TransferException e) {
           LOG.debug("A swap over the connection to this host itself failed", e);
-          if (closed || until - System.nanoTime() < 0) {
+          if (closed || until - environment.nanos() < 0) {
             throw new FsException(
                 Errno.EIO, "this host's RDMA device does not swap words: " + e.getMessage(), e);
           }
@@ -123,10 +139,7 @@ final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
   private long swapOnce(Word word, long expected, long value)
       throws TransferException, InterruptedException {
     Connection connection = connection();
-    Place place = free.poll(ATTEMPT.toNanos(), TimeUnit.NANOSECONDS);
-    if (place == null) {
-      throw new TransferException(Reason.TIMED_OUT, PLACES + " swaps are under way");
-    }
+    Place place = takePlace();
     try {
       place.batch.clear();
       place.batch.compareAndSwap(
@@ -134,7 +147,31 @@ final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
       connection.execute(place.batch, ATTEMPT);
       return Memory.getLong(place.address);
     } finally {
+      giveBack(place);
+    }
+  }
+
+  private Place takePlace() throws TransferException, InterruptedException {
+    places.lock();
+    try {
+      for (long left = ATTEMPT.toNanos(); free.isEmpty(); left = placeFreed.awaitNanos(left)) {
+        if (left <= 0) {
+          throw new TransferException(Reason.TIMED_OUT, PLACES + " swaps are under way");
+        }
+      }
+      return free.remove();
+    } finally {
+      places.unlock();
+    }
+  }
+
+  private void giveBack(Place place) {
+    places.lock();
+    try {
       free.add(place);
+      placeFreed.signal();
+    } finally {
+      places.unlock();
     }
   }
 
@@ -178,7 +215,7 @@ final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
     oldValues = buffer;
     for (int i = 0; i < PLACES; i++) {
       long address = buffer.address() + (long) i * Long.BYTES;
-      free.add(new Place(connection.newBatch(), address, buffer.key()));
+      giveBack(new Place(connection.newBatch(), address, buffer.key()));
     }
   }
 
@@ -194,7 +231,7 @@ final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
       }
       MappedBuffer buffer = oldValues;
       if (buffer != null) {
-        free.clear();
+
         buffer.close();
       }
     } finally {

@@ -103,7 +103,7 @@ public final class MappedChunk {
   }
 
   /** Whether it was used since the last call. */
-  boolean wasRecent() {
+  boolean takeRecentMark() {
     boolean was = recent;
     recent = false;
     return was;

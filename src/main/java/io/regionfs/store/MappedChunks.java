@@ -87,7 +87,7 @@ final class MappedChunks implements AutoCloseable {
       Iterator<MappedChunk> first = mapped.iterator();
       MappedChunk piece = first.next();
       first.remove();
-      if (!piece.wasRecent() && piece.tryRetire()) {
+      if (!piece.takeRecentMark() && piece.tryRetire()) {
         victims.add(piece);
       } else {
         mapped.add(piece);

@@ -3,8 +3,8 @@ package io.regionfs.store;
 import io.regionfs.data.Slot;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.posix.Memory;
+import io.regionfs.threads.Environment;
 import java.time.Instant;
-import java.time.InstantSource;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -29,7 +29,7 @@ final class PassthroughMode {
   private final RegionSlot slot;
   private final RegionMemory memory;
   private final PassthroughFile file;
-  private final InstantSource clock;
+  private final Environment environment;
 
   /**
    * Pages that have memory but were perhaps never touched, so they look like holes. Guarded by the
@@ -54,11 +54,11 @@ final class PassthroughMode {
   private volatile @Nullable LongConsumer growthListener;
 
   private PassthroughMode(
-      RegionSlot slot, RegionMemory memory, PassthroughFile file, InstantSource clock) {
+      RegionSlot slot, RegionMemory memory, PassthroughFile file, Environment environment) {
     this.slot = slot;
     this.memory = memory;
     this.file = file;
-    this.clock = clock;
+    this.environment = environment;
   }
 
   /**
@@ -68,12 +68,12 @@ final class PassthroughMode {
    * @param kept pages beyond the size that a program has reserved
    */
   static PassthroughMode enter(
-      RegionSlot slot, RegionMemory memory, ExtentSet kept, InstantSource clock) {
+      RegionSlot slot, RegionMemory memory, ExtentSet kept, Environment environment) {
     PassthroughFile file = memory.openExact(slot.size());
     boolean done = false;
     try {
       file.forgetReads();
-      PassthroughMode mode = new PassthroughMode(slot, memory, file, clock);
+      PassthroughMode mode = new PassthroughMode(slot, memory, file, environment);
       kept.forEach(0, Long.MAX_VALUE, mode::keep);
       mode.absorb();
       // The mark in the slot comes last. So after a crash, the length of a marked region's file is
@@ -95,14 +95,14 @@ final class PassthroughMode {
    * before other threads know the region.
    */
   static @Nullable PassthroughMode resume(
-      RegionSlot slot, RegionMemory memory, InstantSource clock) {
+      RegionSlot slot, RegionMemory memory, Environment environment) {
     PassthroughFile file = memory.openAsItIs();
     boolean done = false;
     try {
       if (!file.isUsedElsewhere()) {
         return null;
       }
-      PassthroughMode mode = new PassthroughMode(slot, memory, file, clock);
+      PassthroughMode mode = new PassthroughMode(slot, memory, file, environment);
       memory.forgetExtents();
       mode.absorb();
       slot.sizeWord().beginEpoch(Long.MAX_VALUE, true);
@@ -184,8 +184,8 @@ final class PassthroughMode {
     return file.state().bytes();
   }
 
-  /** See {@link io.regionfs.data.BackingFile#metFullMemory}. */
-  boolean metFullMemory() {
+  /** See {@link io.regionfs.data.BackingFile#takeFullMemoryMark}. */
+  boolean takeFullMemoryMark() {
     boolean before = wasFull;
     wasFull = false;
     return before || file.isTmpfsFull();
@@ -209,39 +209,41 @@ final class PassthroughMode {
    * Copies the size, the modification time and the amount of memory from the file to the slot.
    * Returns the size. The caller holds the region's lock.
    */
-  synchronized long sync() {
-    PassthroughFile.State state = takeOver();
-    if (state.mtimeNanos() != seenMtime) {
-      seenMtime = state.mtimeNanos();
-      slot.modified(Slot.instant(seenMtime));
-    }
-    return state.size();
+  long sync() {
+    return grow(takeOver(true));
   }
 
   /**
    * The same without the modification time. For a change that does not count as a modification, or
    * whose time the caller sets itself.
    */
-  synchronized long absorb() {
-    PassthroughFile.State state = takeOver();
-    seenMtime = state.mtimeNanos();
-    return state.size();
+  long absorb() {
+    return grow(takeOver(false));
   }
 
-  private PassthroughFile.State takeOver() {
+  /** Outside the monitor, because the device may have to swap the size. */
+  private long grow(long size) {
+    slot.growTo(size);
+    return size;
+  }
+
+  private synchronized long takeOver(boolean isModification) {
     PassthroughFile.State state = file.state();
     seenAtime = state.atimeNanos();
-    slot.growTo(state.size());
+    if (isModification && state.mtimeNanos() != seenMtime) {
+      slot.modified(Slot.instant(state.mtimeNanos()));
+    }
+    seenMtime = state.mtimeNanos();
     memory.recount(state.bytes());
     if (state.bytes() < seenBytes) {
       memory.closeStaleExposures();
     }
     seenBytes = state.bytes();
-    return state;
+    return state.size();
   }
 
   private long changed() {
-    slot.modified(clock.instant());
+    slot.modified(environment.timeOfDay());
     long size = absorb();
     LongConsumer listener = growthListener;
     if (listener != null) {
@@ -278,7 +280,7 @@ final class PassthroughMode {
   void write(long offset, long length, MemoryBytes.Source source) {
     if (isKnown(offset, offset + length)) {
       memory.bytes().write(offset, length, source);
-      slot.modified(clock.instant());
+      slot.modified(environment.timeOfDay());
       return;
     }
     requireRoom(offset, offset + length);

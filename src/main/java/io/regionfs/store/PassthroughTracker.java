@@ -1,6 +1,6 @@
 package io.regionfs.store;
 
-import java.time.InstantSource;
+import io.regionfs.threads.Environment;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,7 +17,7 @@ final class PassthroughTracker {
   private final RegionLock lock;
   private final LentSlot lentSlot;
   private final RegionShape shape;
-  private final InstantSource clock;
+  private final Environment environment;
 
   /** Whether the kernel has the file, from {@link #begin} to {@link #end}. */
   private boolean given;
@@ -28,13 +28,13 @@ final class PassthroughTracker {
       RegionLock lock,
       LentSlot lentSlot,
       RegionShape shape,
-      InstantSource clock) {
+      Environment environment) {
     this.slot = slot;
     this.memory = memory;
     this.lock = lock;
     this.lentSlot = lentSlot;
     this.shape = shape;
-    this.clock = clock;
+    this.environment = environment;
   }
 
   /**
@@ -74,7 +74,7 @@ final class PassthroughTracker {
       }
       memory.free(size, Long.MAX_VALUE);
     }
-    PassthroughMode mode = PassthroughMode.enter(slot, memory, kept, clock);
+    PassthroughMode mode = PassthroughMode.enter(slot, memory, kept, environment);
     lentSlot.direct(mode);
     return mode;
   }
@@ -154,7 +154,7 @@ final class PassthroughTracker {
    */
   boolean recover(long length) {
     slot.growTo(length);
-    PassthroughMode mode = PassthroughMode.resume(slot, memory, clock);
+    PassthroughMode mode = PassthroughMode.resume(slot, memory, environment);
     lentSlot.direct(mode);
     if (mode == null) {
       slot.sizeWord().beginEpoch(Long.MAX_VALUE, false);
@@ -185,6 +185,7 @@ final class PassthroughTracker {
   void drop() {
     PassthroughMode mode = lentSlot.direct();
     if (mode != null) {
+      lentSlot.direct(null);
       closeUnlessGiven(mode);
     }
   }

@@ -1,11 +1,10 @@
 package io.regionfs.store;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.posix.PageFrames;
-import io.regionfs.posix.Threads;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.DeferredTask;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -15,30 +14,33 @@ import org.jspecify.annotations.Nullable;
  * kernel tells neither this process nor the device. Other hosts would go on reading and writing the
  * old pages.
  *
- * <p>So a thread compares the pages of such exposures with those that were pinned. It starts with
- * the first pin. Safe for use by many threads.
+ * <p>So the pages of such exposures are compared with those that were pinned, from the first pin on
+ * and while any region is direct. Safe for use by many threads.
  */
 final class PinWatch implements AutoCloseable {
   private static final long LEAST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /** The thread rests this many times as long as it has worked. */
+  /** The check rests this many times as long as it has worked. */
   private static final int REST = 50;
 
+  private final Environment environment;
+  private final Budget budget;
   private final Runnable check;
-  private volatile boolean closed;
+  private final DeferredTask checks;
+  private volatile Duration pause = Duration.ofNanos(LEAST_PAUSE_NANOS);
 
-  @GuardedBy("this")
-  private @Nullable PageFrames frames;
-
-  @GuardedBy("this")
-  private @Nullable Thread thread;
+  /** Null until the first pin. */
+  private volatile @Nullable PageFrames frames;
 
   /**
    * @param check closes the exposures whose pages were replaced
    */
-  PinWatch(Runnable check) {
+  PinWatch(Environment environment, Budget budget, Runnable check) {
+    this.environment = environment;
+    this.budget = budget;
     this.check = check;
+    this.checks = new DeferredTask(environment, "regionfs-pin-watch", this::run);
   }
 
   /**
@@ -58,31 +60,32 @@ final class PinWatch implements AutoCloseable {
   private synchronized PageFrames start() {
     if (frames == null) {
       frames = new PageFrames();
-      thread = DaemonThreads.start(this::run, "regionfs-pin-watch");
+      budget.watchBy(this::requestCheck);
+      requestCheck();
     }
     return frames;
   }
 
-  private void run() {
-    while (!closed) {
-      long start = System.nanoTime();
-      check.run();
-      long rest = REST * (System.nanoTime() - start);
-      if (!closed) { // a lock in the check may have used up the wake-up of close()
-        LockSupport.parkNanos(Math.max(LEAST_PAUSE_NANOS, Math.min(LONGEST_PAUSE_NANOS, rest)));
-      }
+  private void requestCheck() {
+    if (budget.hasDirectRegions()) {
+      checks.runWithin(pause);
     }
   }
 
+  private void run() {
+    long start = environment.nanos();
+    check.run();
+    long rest = Math.min(LONGEST_PAUSE_NANOS, REST * (environment.nanos() - start));
+    pause = Duration.ofNanos(Math.max(LEAST_PAUSE_NANOS, rest));
+    requestCheck();
+  }
+
   @Override
-  public synchronized void close() {
-    closed = true;
-    if (thread != null) {
-      LockSupport.unpark(thread);
-      Threads.joinUninterruptibly(thread);
-    }
-    if (frames != null) {
-      frames.close();
+  public void close() {
+    checks.close();
+    PageFrames pages = frames;
+    if (pages != null) {
+      pages.close();
     }
   }
 }

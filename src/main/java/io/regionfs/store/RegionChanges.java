@@ -111,10 +111,13 @@ public final class RegionChanges {
 
   /** When this copy replaces the home, either the append is known, or nothing was appended. */
   private long appendOnce(long length, MemoryBytes.Source source, long id) {
-    synchronized (appends) {
+    appends.changing().lock();
+    try {
       long offset = appendHere(length, source, id);
       appends.add(id, offset);
       return offset;
+    } finally {
+      appends.changing().unlock();
     }
   }
 
@@ -170,7 +173,8 @@ public final class RegionChanges {
    * The same without the backups. A backup that takes over has all of it and its id, or nothing.
    */
   public long extendHere(Extension extension, long address) {
-    synchronized (appends) {
+    appends.changing().lock();
+    try {
       Long done = appends.find(extension.id());
       if (done != null) {
         return done;
@@ -192,6 +196,8 @@ public final class RegionChanges {
         appends.add(extension.id(), extension.offset());
       }
       return extension.offset();
+    } finally {
+      appends.changing().unlock();
     }
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Atomics;
 
 /**
@@ -11,6 +12,7 @@ import io.regionfs.verbs.Atomics;
  * @param leftMappings regions whose files the kernel has closed while programs still use them
  */
 public record RegionContext(
+    Environment environment,
     BackingFiles files,
     Budget budget,
     MappedChunks pieces,
@@ -19,8 +21,17 @@ public record RegionContext(
     Atomics atomics,
     LoopbackAtomics loopback,
     LingeringMappings leftMappings) {
-  public RegionContext withAllowances(Allowances other) {
+  /** For regions that count for no quota. */
+  RegionContext withoutQuotas() {
     return new RegionContext(
-        files, budget, pieces, exposures, other, atomics, loopback, leftMappings);
+        environment,
+        files,
+        budget,
+        pieces,
+        exposures,
+        new Allowances(environment),
+        atomics,
+        loopback,
+        leftMappings);
   }
 }

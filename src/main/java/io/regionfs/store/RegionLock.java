@@ -4,8 +4,9 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NotPrimaryException;
+import io.regionfs.threads.Environment;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReadWriteLock;
-import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class RegionLock {
   private final InodeId inode;
   private final RegionMemory memory;
-  private final ReadWriteLock lock = new ReentrantReadWriteLock();
+  private final ReadWriteLock lock;
 
   /**
    * Whether the region is gone: it has no memory any more, and nothing may be touched. Changes
@@ -36,7 +37,8 @@ final class RegionLock {
    */
   private volatile @Nullable BooleanSupplier mayChange;
 
-  RegionLock(InodeId inode, RegionMemory memory, Role role) {
+  RegionLock(Environment environment, InodeId inode, RegionMemory memory, Role role) {
+    this.lock = environment.newReadWriteLock();
     this.role = role;
     this.inode = inode;
     this.memory = memory;
@@ -74,6 +76,19 @@ final class RegionLock {
     if (gone) {
       unlockShared();
       return false;
+    }
+    return true;
+  }
+
+  /** Whether a thread has the exclusive lock or waits for it, so that readers wait too. */
+  boolean isWantedExclusively() {
+    try {
+      if (lock.readLock().tryLock(0, TimeUnit.SECONDS)) { // tryLock() would pass the queue
+        unlockShared();
+        return false;
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
     return true;
   }

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Carries out the transitions of a region's {@link Role}, under the region's exclusive lock. Those
- * of backups hold the monitor of {@link BackupReplicas} instead.
+ * of backups hold the lock of {@link BackupReplicas} instead.
  *
  * <p>The size word changes its epoch whenever other hosts lose the right to write. So a host that
  * has stored bytes before a transition and swaps the size after it writes them again, wherever the

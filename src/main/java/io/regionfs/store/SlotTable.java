@@ -15,7 +15,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.slf4j.Logger;
@@ -40,7 +40,7 @@ public final class SlotTable implements AutoCloseable {
 
   /** The same chunks for hosts that may not write, once such a host has needed them. */
   @GuardedBy("this")
-  private final Map<ReadableChunk, RegisteredMemory> readable = new HashMap<>();
+  private final Map<ReadableChunk, RegisteredMemory> readable = new LinkedHashMap<>();
 
   private record ReadableChunk(int index, Access access) {}
 

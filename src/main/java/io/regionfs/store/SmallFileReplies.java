@@ -7,6 +7,7 @@ import io.regionfs.posix.Memory;
 import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.ReadFiles;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
 import java.util.LinkedHashMap;
@@ -33,9 +34,9 @@ public final class SmallFileReplies implements AutoCloseable {
   /** Read-only hosts reach only memory of their own protection domain. */
   private final Staging stagingOfReadOnlyHosts;
 
-  public SmallFileReplies(Fabric fabric) {
-    this.staging = new Staging(fabric, Access.REMOTE_READ);
-    this.stagingOfReadOnlyHosts = new Staging(fabric, Access.READ_ONLY_HOSTS);
+  SmallFileReplies(Environment environment, Fabric fabric) {
+    this.staging = new Staging(environment, fabric, Access.REMOTE_READ);
+    this.stagingOfReadOnlyHosts = new Staging(environment, fabric, Access.READ_ONLY_HOSTS);
   }
 
   /**

@@ -5,6 +5,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.Staged;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.RegisteredMemory;
@@ -15,7 +16,6 @@ import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +25,16 @@ import org.jspecify.annotations.Nullable;
  * that does not use its memory within a minute loses it, or within ten seconds if others need it.
  * That memory is deregistered and not reused, because bytes may still be on their way to it. Safe
  * for use by many threads.
+ *
+ * <pre>
+ * from     to       when
+ * IDLE     HELD     a host takes a stage; without idle memory, new memory is registered
+ * HELD     CLAIMED  a call writes its bytes
+ * CLAIMED  HELD     that call has failed, and may be repeated
+ * CLAIMED  IDLE     that call has succeeded; large or surplus memory is freed instead
+ * HELD     IDLE     the host has read the bytes, and releases the stage
+ * HELD     FREED    its time is over, and any host takes a stage
+ * </pre>
  */
 public final class Staging implements AutoCloseable {
   /** Most bytes for one write. */
@@ -50,6 +60,7 @@ public final class Staging implements AutoCloseable {
     }
   }
 
+  private final Environment environment;
   private final Fabric fabric;
   private final Access access;
 
@@ -69,9 +80,11 @@ public final class Staging implements AutoCloseable {
 
   /** Starts at a random number, so that a token of a former process is not valid here. */
   @GuardedBy("this")
-  private long lastToken = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
+  private long lastToken;
 
-  public Staging(Fabric fabric, Access access) {
+  Staging(Environment environment, Fabric fabric, Access access) {
+    this.environment = environment;
+    this.lastToken = environment.random().nextLong(1, Long.MAX_VALUE / 2);
     this.access = access;
     this.fabric = fabric;
   }
@@ -86,7 +99,7 @@ public final class Staging implements AutoCloseable {
       throw new FsException(Errno.EINVAL, "no " + length + " bytes can be staged");
     }
     long size = Math.max(length, COMMON_BYTES);
-    dropExpired(System.nanoTime(), size);
+    dropExpired(environment.nanos(), size);
     @Nullable RegisteredMemory memory = reserve(size);
     if (memory == null) {
       memory = register(size);
@@ -95,7 +108,7 @@ public final class Staging implements AutoCloseable {
   }
 
   private synchronized Stage hold(RegisteredMemory memory) {
-    Stage stage = new Stage(++lastToken, memory, System.nanoTime());
+    Stage stage = new Stage(++lastToken, memory, environment.nanos());
     held.put(stage.token(), stage);
     return stage;
   }

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReadWriteLock;
 import java.util.random.RandomGenerator;
 
 /**
@@ -17,6 +18,11 @@ public interface Environment {
 
   Instant timeOfDay();
 
+  /** The same in milliseconds since 1970, for code that must not allocate. */
+  default long timeOfDayMillis() {
+    return timeOfDay().toEpochMilli();
+  }
+
   /** Good enough for ids that no other host may have. */
   RandomGenerator random();
 
@@ -29,6 +35,14 @@ public interface Environment {
   /** A reentrant lock that may be held while waiting, or whose conditions are waited for. */
   Lock newLock();
 
+  /** As {@link #newLock}, but a thread that takes it again and again lets the others have turns. */
+  default Lock newFairLock() {
+    return newLock();
+  }
+
+  /** As an unfair {@link java.util.concurrent.locks.ReentrantReadWriteLock}. */
+  ReadWriteLock newReadWriteLock();
+
   /** Returns whether the future has completed within this time, normally or not. */
   boolean await(CompletableFuture<?> future, Duration most) throws InterruptedException;
 
@@ -38,6 +52,16 @@ public interface Environment {
 
   default void sleep(Duration time) throws InterruptedException {
     boolean unused = await(new CompletableFuture<>(), time);
+  }
+
+  /** Gives the future this value after this time, unless it is complete by then. Returns it. */
+  default <T> CompletableFuture<T> completeAfter(
+      CompletableFuture<T> future, Duration delay, T value) {
+    if (!future.isDone()) {
+      Timer timer = schedule(delay, () -> future.complete(value));
+      var unused = future.whenComplete((result, failure) -> timer.cancel());
+    }
+    return future;
   }
 
   /** A task that is scheduled. */

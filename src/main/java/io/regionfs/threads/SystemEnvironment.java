@@ -13,7 +13,9 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.random.RandomGenerator;
 
 /** The clocks and threads of the operating system. Threads end when they have nothing to do. */
@@ -55,6 +57,11 @@ public final class SystemEnvironment implements Environment {
   }
 
   @Override
+  public long timeOfDayMillis() {
+    return System.currentTimeMillis();
+  }
+
+  @Override
   public RandomGenerator random() {
     return random;
   }
@@ -73,6 +80,16 @@ public final class SystemEnvironment implements Environment {
   @Override
   public Lock newLock() {
     return new ReentrantLock();
+  }
+
+  @Override
+  public Lock newFairLock() {
+    return new ReentrantLock(true);
+  }
+
+  @Override
+  public ReadWriteLock newReadWriteLock() {
+    return new ReentrantReadWriteLock();
   }
 
   @Override

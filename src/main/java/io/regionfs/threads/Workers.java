@@ -1,6 +1,8 @@
 package io.regionfs.threads;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -66,6 +68,21 @@ public final class Workers implements Executor, AutoCloseable {
     }
   }
 
+  /** Runs a task after this time, unless this object is closed by then. The task may wait. */
+  @CanIgnoreReturnValue
+  public Environment.Timer schedule(Duration delay, Runnable task) {
+    return environment.schedule(delay, () -> executeUnlessClosed(task));
+  }
+
+  /** As {@link #execute}, for a task that nobody needs after {@link #close}. */
+  public void executeUnlessClosed(Runnable task) {
+    try {
+      execute(task);
+    } catch (RejectedExecutionException e) {
+      LOG.debug("A task is dropped: {}", e.getMessage());
+    }
+  }
+
   private synchronized void withdraw(Runnable task) {
     waiting.remove(task);
     onThreadGone();
@@ -117,6 +134,18 @@ public final class Workers implements Executor, AutoCloseable {
     working.forEach(Thread::interrupt);
     if (threads == 0) {
       ended.complete(null);
+    }
+  }
+
+  /** Closes this object and waits for its tasks. An interrupt ends the wait, and stays set. */
+  public void closeAndAwait(Duration most) {
+    close();
+    try {
+      if (!environment.await(ended, most)) {
+        LOG.warn("A task of {} has not ended within {} s", name, most.toSeconds());
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
   }
 

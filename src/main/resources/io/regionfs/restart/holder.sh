@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Waits beside a node: see ConnectionHolder. stdin is a pipe from the node. If there are records, stdout is the
+# Waits beside a node: see Watchdog. stdin is a pipe from the node. If there are records, stdout is the
 # connection to the kernel. The arguments after these are the command that starts another node.
 abort=$1 note=${2-} log=${3-} records=${4-} waiter=${5-} successor=${6-0} attempts=${7-} patience=${8-}
 [ $# -lt 8 ] || shift 8

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.WantRange;
+import io.regionfs.threads.SystemEnvironment;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
@@ -34,7 +35,8 @@ class RangeWaitsTest {
 
   @Test
   void slowFilesLeavePlacesForTheCallsOfOthers() throws InterruptedException {
-    RangeWaits waits = new RangeWaits((host, range) -> answer(range));
+    RangeWaits waits =
+        new RangeWaits(SystemEnvironment.ofProcess(), (host, range) -> answer(range));
     ExecutorService readers = Executors.newCachedThreadPool();
     try {
       for (int i = 0; i < RangeWaits.MOST_WAITING; i++) {

@@ -11,6 +11,8 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeoutException;
 
 /**
@@ -271,8 +273,7 @@ final class Round {
     if (!isSpread(job)) {
       findings.addAll(loss.acknowledgedInVain(calls));
     }
-    for (int host = 1; host <= cluster.hosts(); host++) {
-      Commands.Result read = commands.run(LOST, "cat", job.in(top(host)));
+    for (Commands.Result read : readOnAllHosts(job)) {
       if (read.isDone()) {
         findings.addAll(job.work().check().findings(calls, Files.readAllBytes(read.out())));
       } else if (!read.failure().endsWith("Input/output error")) {
@@ -280,6 +281,26 @@ final class Round {
       }
     }
     report.checked(job, calls, findings.stream().distinct().toList());
+  }
+
+  /** At the same time, because each read of a lost file waits before it fails. */
+  private List<Commands.Result> readOnAllHosts(Job job) throws IOException, InterruptedException {
+    List<FutureTask<Commands.Result>> reads = new ArrayList<>();
+    for (Path mount : cluster.mounts()) {
+      FutureTask<Commands.Result> read =
+          new FutureTask<>(() -> commands.run(LOST, "cat", job.in(mount.resolve(name))));
+      new Thread(read, "read").start();
+      reads.add(read);
+    }
+    List<Commands.Result> results = new ArrayList<>();
+    for (FutureTask<Commands.Result> read : reads) {
+      try {
+        results.add(read.get());
+      } catch (ExecutionException e) {
+        throw new IOException(e.getCause());
+      }
+    }
+    return results;
   }
 
   private List<Path> claimed(Job job, List<Call> calls) {

@@ -3,8 +3,6 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import java.nio.file.Path;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -12,20 +10,13 @@ import org.junit.jupiter.api.Timeout;
 
 /** POSIX ACLs by the tools that people use, between two hosts, as a user and not only as root. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class AclIT extends SharedCluster {
+class AclIT extends CommonCluster {
   private static final int ROUNDS = 10;
 
   @BeforeAll
   void prepare() throws Exception {
     assumeThat(says(1, "command -v setfacl")).as("the package acl is there").isNotEmpty();
-    // The directories above the mounts are root's; users must pass.
     on(1, "chmod 755 .");
-    for (Path one : List.of(cluster.directory.getParent(), cluster.directory)) {
-      cluster.shell.run("chmod", "755", one).succeeded();
-    }
-    for (int host = 1; host <= 2; host++) {
-      cluster.shell.run("chmod", "755", cluster.mnt(host).resolve("..")).succeeded();
-    }
   }
 
   private Shell.Result bash(int host, String command) throws Exception {

@@ -16,40 +16,16 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
 
 /** Programs that map their files find in them on RegionFS what they find on tmpfs. */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-class ApplicationsIT {
+class ApplicationsIT extends CommonCluster {
   private static final String SQL_MAP = "PRAGMA mmap_size=268435456;";
   private static final String SQL_SUMMARY =
       "SELECT count(*), sum(a), sum(length(b)), count(DISTINCT b) FROM t; PRAGMA integrity_check;";
 
-  private MappedPlaces places;
-  private Shell shell;
-
-  @SuppressWarnings("NullAway.Init") // set before the first test
-  ApplicationsIT() {}
-
-  @BeforeAll
-  void up() throws Exception {
-    places = new MappedPlaces();
-    shell = places.cluster.shell;
-  }
-
-  @AfterAll
-  @SuppressWarnings("NullAway") // null if the hosts could not be made or the tests are skipped
-  void down() throws Exception {
-    if (places != null) {
-      places.close();
-    }
-  }
-
   private void needs(String program) throws Exception {
-    assumeThat(shell.run("sh", "-c", "command -v " + program).exit())
+    assumeThat(cluster.shell.run("sh", "-c", "command -v " + program).exit())
         .as(program + " is installed")
         .isZero();
   }
@@ -57,7 +33,7 @@ class ApplicationsIT {
   /** A Python that has the module: that of the distribution may not be the first in the PATH. */
   private String pythonWith(String module) throws Exception {
     for (String python : List.of("/usr/bin/python3", "python3")) {
-      if (shell.run("sh", "-c", python + " -c 'import " + module + "'").exit() == 0) {
+      if (cluster.shell.run("sh", "-c", python + " -c 'import " + module + "'").exit() == 0) {
         return python;
       }
     }
@@ -66,7 +42,7 @@ class ApplicationsIT {
   }
 
   private String out(Object... command) throws Exception {
-    return shell.run(command).succeeded().out();
+    return cluster.shell.run(command).succeeded().out();
   }
 
   @Test
@@ -80,20 +56,22 @@ class ApplicationsIT {
             + "m[:, 3] = m[:, 5]; m[::7] += 1; m.flush()";
     String change = open.formatted("r+") + "m[5:600:9, 10:20] = -2; m.sort(axis=1); m.flush()";
     String show = open.formatted("r") + "print(m.sum(), hashlib.sha256(m).hexdigest())";
-    places.compare(
+    MappedPlaces.compare(
+        cluster,
         "numpy",
         List.of("matrix"),
         (here, there) -> {
-          shell.run(python, "-c", fill, here.resolve("matrix")).succeeded();
+          cluster.shell.run(python, "-c", fill, here.resolve("matrix")).succeeded();
           String filled = out(python, "-c", show, there.resolve("matrix"));
-          shell.run(python, "-c", change, there.resolve("matrix")).succeeded();
+          cluster.shell.run(python, "-c", change, there.resolve("matrix")).succeeded();
           return filled + out(python, "-c", show, here.resolve("matrix"));
         });
   }
 
   @Test
   void javaMapsAndForces() throws Exception {
-    places.compare(
+    MappedPlaces.compare(
+        cluster,
         "java",
         List.of("file"),
         (here, there) -> {
@@ -145,7 +123,8 @@ class ApplicationsIT {
             + "CREATE INDEX x ON t(b); UPDATE t SET b = a * 3 WHERE a % 5 = 0;"
             + "DELETE FROM t WHERE a % 7 = 0;"
             + SQL_SUMMARY;
-    places.compare(
+    MappedPlaces.compare(
+        cluster,
         name,
         List.of("db"),
         (here, there) -> {
@@ -163,7 +142,7 @@ class ApplicationsIT {
       String inserts =
           (".timeout 60000\n" + SQL_MAP)
               + "\nINSERT INTO t(b) SELECT max(a) || ' more' FROM t;".repeat(40);
-      writers[i] = shell.startWithInput("sqlite3", "-bail", db);
+      writers[i] = cluster.shell.startWithInput("sqlite3", "-bail", db);
       writers[i].getOutputStream().write(inserts.getBytes(StandardCharsets.UTF_8));
       writers[i].getOutputStream().close();
     }
@@ -193,11 +172,12 @@ class ApplicationsIT {
     Path input = Files.createTempFile("regionfs-lmdb", ".dump");
     try {
       Files.writeString(input, text);
-      places.compare(
+      MappedPlaces.compare(
+          cluster,
           "lmdb",
           List.of("db", "db-lock"),
           (here, there) -> {
-            shell.run("mdb_load", "-n", "-f", input, here.resolve("db")).succeeded();
+            cluster.shell.run("mdb_load", "-n", "-f", input, here.resolve("db")).succeeded();
             String dumped = out("mdb_dump", "-n", "-p", here.resolve("db"));
             assertThat(out("mdb_dump", "-n", "-p", there.resolve("db"))).isEqualTo(dumped);
             return dumped + out("mdb_stat", "-n", there.resolve("db"));
@@ -234,11 +214,12 @@ class ApplicationsIT {
                       h.update(k + b'=' + v)
                   print(t.stat(), h.hexdigest())
               """;
-    places.compare(
+    MappedPlaces.compare(
+        cluster,
         "lmdb-writemap",
         List.of("db", "db-lock"),
         (here, there) -> {
-          shell.run(python, "-c", fill, here.resolve("db")).succeeded();
+          cluster.shell.run(python, "-c", fill, here.resolve("db")).succeeded();
           return out(python, "-c", show, here.resolve("db"))
               + out(python, "-c", show, there.resolve("db"));
         });
@@ -247,7 +228,7 @@ class ApplicationsIT {
   @Test
   void rUsesAMatrixOfAnotherHost() throws Exception {
     needs("Rscript");
-    assumeThat(shell.run("Rscript", "-e", "library(ff)").exit())
+    assumeThat(cluster.shell.run("Rscript", "-e", "library(ff)").exit())
         .as("R has the package ff")
         .isZero();
     String open =
@@ -256,14 +237,15 @@ class ApplicationsIT {
     String fill = open + "m[,] <- seq_len(240000) * 1.5; m[3,] <- m[4,] * 2; close(m)";
     String show =
         open + "x <- m[,]; cat(format(sum(x), digits=15), sum(x[3,]), x[800, 300], dim(x))";
-    places.compare(
+    MappedPlaces.compare(
+        cluster,
         "r",
         List.of("matrix"),
         (here, there) -> {
           try (FileChannel matrix = FileChannel.open(here.resolve("matrix"), READ, WRITE)) {
             matrix.map(MapMode.READ_WRITE, 0, 800 * 300 * Double.BYTES);
           }
-          shell.run("Rscript", "-e", fill, here.resolve("matrix")).succeeded();
+          cluster.shell.run("Rscript", "-e", fill, here.resolve("matrix")).succeeded();
           return out("Rscript", "-e", show, there.resolve("matrix"));
         });
   }

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.Timeout;
  * <p>-Dregionfs.readers.changes=N how many, -Dregionfs.readers.seed=N which.
  */
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class CachedReadersIT extends SharedCluster {
+class CachedReadersIT extends CommonCluster {
   private static final int HOSTS = 3;
   private static final int NAMES = 24;
   private static final int MOST_HELD = 4;
@@ -81,10 +81,6 @@ class CachedReadersIT extends SharedCluster {
 
   private interface Change {
     void run() throws IOException;
-  }
-
-  CachedReadersIT() {
-    super(HOSTS, 1);
   }
 
   @Test
@@ -260,7 +256,7 @@ class CachedReadersIT extends SharedCluster {
   /** Files that their home uses through the kernel stay. */
   private void moveAll() throws Exception {
     long before = filesAtSecondHost();
-    Shell.Result moved = cluster.exec(1, Shell.REGIONFS, "move", "--to", "host-2", path(1, ""));
+    Shell.Result moved = cluster.regionfs("move", "--to", "host-2", path(1, ""));
     assertThat(filesAtSecondHost()).as("%s", moved).isGreaterThan(before);
     for (ModelFile file : files) {
       file.story.add("moved to 2");

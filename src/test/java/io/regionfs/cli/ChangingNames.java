@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.history.NameHistory;
@@ -48,7 +49,7 @@ final class ChangingNames extends Work<Void> {
   @Override
   void look() throws InterruptedException {
     int enough = Math.min(history.size() + STEPS_AFTER_FAULT, MOST_STEPS);
-    Shell.await("names are changed", () -> history.size() >= enough);
+    await("names are changed", () -> history.size() >= enough);
   }
 
   @Override

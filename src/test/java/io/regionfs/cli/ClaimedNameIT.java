@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class ClaimedNameIT {
   @Test
   void theNameOfALivingHostIsTaken() throws Exception {
-    try (MountFixture mounts = new MountFixture()) {
+    try (ClusterFixture mounts = new ClusterFixture()) {
       Path host = mounts.newMountPoint("host");
       mounts.mount(host).succeeded();
       Files.writeString(host.resolve("file"), "text");
@@ -23,11 +23,11 @@ class ClaimedNameIT {
       command.addAll(List.of("--state-dir", mounts.stateOf(other), "--memory=256M"));
       command.addAll(FabricUnderTest.mountOptions());
       command.add("--meta=" + service);
-      Shell.Result refused = mounts.shell.regionfs(command.toArray());
+      Shell.Result refused = mounts.regionfs(command.toArray());
       assertThat(refused.exit()).isNotZero();
       assertThat(refused.err()).contains("a running host named host", "another --name");
       assertThat(Files.readString(host.resolve("file"))).isEqualTo("text");
-      mounts.discard(host).succeeded();
+      mounts.end(host);
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -30,9 +31,9 @@ import org.junit.jupiter.api.Test;
 class CliIT {
   private static final int SIGTERM = 15;
 
-  private MountFixture mounts = new MountFixture();
+  private ClusterFixture mounts = new ClusterFixture();
 
-  CliIT() throws IOException {}
+  CliIT() throws Exception {}
 
   @BeforeEach
   void pathIsThere() {
@@ -67,25 +68,24 @@ class CliIT {
     mounts.mount(mnt).succeeded();
     Files.write(mnt.resolve("file"), new byte[12345]);
     Map<?, ?> status =
-        Json.parseObject(mounts.shell.regionfs("status", "--json", mnt).succeeded().out().strip());
+        Json.parseObject(mounts.regionfs("status", "--json", mnt).succeeded().out().strip());
     assertThat(status.keySet().stream().map(Object::toString))
         .contains("node", "nodes", "capacity", "fabric", "metadata", "homeCalls");
     assertThat(JsonFields.map(status, "fabric").get("description"))
         .asString()
         .startsWith(FabricUnderTest.name());
     assertThat(JsonFields.map(status, "capacity").get("ownBytes")).isEqualTo(256L << 20);
-    assertThat(mounts.shell.regionfs("status").succeeded().out()).contains("fabric", "lent here");
+    assertThat(mounts.regionfs("status").succeeded().out()).contains("fabric", "lent here");
     Map<?, ?> top =
-        Json.parseObject(
-            mounts.shell.regionfs("top", "--json", "-n1", mnt).succeeded().out().strip());
+        Json.parseObject(mounts.regionfs("top", "--json", "-n1", mnt).succeeded().out().strip());
     assertThat(top.get("hosts")).asString().contains("name=a", "state=up", "path=/file");
-    assertThat(mounts.shell.regionfs("top", "-n1").succeeded().out()).contains("HOST", "%MEM");
+    assertThat(mounts.regionfs("top", "-n1").succeeded().out()).contains("HOST", "%MEM");
     Map<?, ?> region =
         Json.parseObject(
-            mounts.shell.regionfs("region", "--json", mnt.resolve("file")).succeeded().out());
+            mounts.regionfs("region", "--json", mnt.resolve("file")).succeeded().out());
     assertThat(region.get("size")).isEqualTo(12345L);
     assertThat(JsonFields.map(region, "home").get("name")).isEqualTo("a");
-    Shell.Result wrong = mounts.shell.regionfs("region", mnt);
+    Shell.Result wrong = mounts.regionfs("region", mnt);
     assertThat(wrong.exit()).isEqualTo(1);
     assertThat(wrong.err().lines()).hasSize(1);
     mounts.end(mnt);
@@ -97,12 +97,11 @@ class CliIT {
     Path other = mounts.newMountPoint("b");
     mounts.mount(mnt).succeeded();
     long pid = mounts.node(mnt).pid();
-    Shell.Result refused =
-        mounts.shell.regionfs("mount", other, "--state-dir", mounts.stateOf(mnt));
+    Shell.Result refused = mounts.regionfs("mount", other, "--state-dir", mounts.stateOf(mnt));
     assertThat(refused.exit()).isEqualTo(1);
     assertThat(refused.err().lines()).hasSize(1);
     assertThat(refused.err()).contains("in use by process " + pid);
-    mounts.shell.regionfs("umount", mnt).succeeded();
+    mounts.regionfs("umount", mnt).succeeded();
   }
 
   @Test
@@ -110,7 +109,7 @@ class CliIT {
     Path mnt = mounts.newMountPoint("a");
     mounts.mount(mnt).succeeded();
     Files.writeString(mnt.resolve("x"), "x");
-    MountFixture.kill(mounts.node(mnt));
+    ClusterFixture.kill(mounts.node(mnt));
     mounts.mount(mnt).succeeded();
     assertThat(mnt.resolve("x")).hasContent("x");
     Files.writeString(mnt.resolve("y"), "y");
@@ -127,9 +126,9 @@ class CliIT {
     Files.writeString(mnt.resolve("x"), "x");
     RunningMounts.Entry node = mounts.node(mnt);
     assertThat(node.memoryDirectory()).exists();
-    MountFixture.kill(node);
-    assertThat(mounts.shell.regionfs("status", mnt).err()).contains("was killed");
-    Shell.Result unmounted = mounts.shell.regionfs("umount", mnt).succeeded();
+    ClusterFixture.kill(node);
+    assertThat(mounts.regionfs("status", mnt).err()).contains("was killed");
+    Shell.Result unmounted = mounts.regionfs("umount", mnt).succeeded();
     assertThat(unmounted.out()).contains("kept", node.memoryDirectory().toString(), "--discard");
     assertThat(node.memoryDirectory()).exists();
     mounts.discardKept(mnt).succeeded();
@@ -139,13 +138,10 @@ class CliIT {
   @Test
   void sigtermEndsAForegroundNodeCleanly() throws Exception {
     Path mnt = mounts.newMountPoint("a");
-    Object[] command = mounts.mountCommand(mnt, "-f");
-    Object[] words = new Object[command.length + 1];
-    words[0] = Shell.REGIONFS;
-    System.arraycopy(command, 0, words, 1, command.length);
-    Process process = mounts.shell.start(words);
+    Process process =
+        mounts.shell.start(Shell.words(mounts.mountCommand(mnt, "-f"), Shell.REGIONFS));
     try {
-      Shell.await("mounted", () -> mounts.running.at(mnt).isPresent() || !process.isAlive());
+      await("mounted", () -> mounts.running.at(mnt).isPresent() || !process.isAlive());
       assertThat(process.isAlive()).isTrue();
       Files.writeString(mnt.resolve("x"), "x");
       Files.delete(mnt.resolve("x"));
@@ -165,7 +161,7 @@ class CliIT {
     mounts.mount(mnt).succeeded();
     RunningMounts.Entry node = mounts.node(mnt);
     mounts.shell.run("fusermount", "-u", mnt).succeeded();
-    Shell.await("the node ends", () -> !node.isRunning());
+    await("the node ends", () -> !node.isRunning());
     mounts.assertGone(node);
   }
 
@@ -176,15 +172,15 @@ class CliIT {
     RunningMounts.Entry node = mounts.node(mnt);
     Files.writeString(mnt.resolve("x"), "still there");
     try (InputStream in = Files.newInputStream(mnt.resolve("x"))) {
-      Shell.Result busy = mounts.shell.regionfs("umount", mnt);
+      Shell.Result busy = mounts.regionfs("umount", mnt);
       assertThat(busy.exit()).isEqualTo(1);
       assertThat(busy.err())
           .contains("is in use by process " + ProcessHandle.current().pid(), "--lazy");
       assertThat(new String(in.readAllBytes(), StandardCharsets.UTF_8)).isEqualTo("still there");
-      mounts.shell.regionfs("umount", "--lazy", mnt).succeeded();
+      mounts.regionfs("umount", "--lazy", mnt).succeeded();
       assertThat(mnt.resolve("x")).doesNotExist();
     }
-    Shell.await("the node ends", () -> !node.isRunning());
+    await("the node ends", () -> !node.isRunning());
     mounts.discardKept(mnt).succeeded();
     mounts.assertGone(node);
   }
@@ -198,19 +194,19 @@ class CliIT {
     Files.createDirectories(mnt.resolve("d"));
     Files.write(mnt.resolve("d/file"), data);
     RunningMounts.Entry node = mounts.node(mnt);
-    Shell.Result kept = mounts.shell.regionfs("umount", mnt).succeeded();
+    Shell.Result kept = mounts.regionfs("umount", mnt).succeeded();
     assertThat(kept.out()).contains("kept 2 files, 3.0 MiB", "--discard", "--state-dir");
     assertThat(node.isRunning()).isFalse();
     assertThat(mounts.mount(mnt).succeeded().err()).isEmpty();
     assertThat(mnt.resolve("d/file")).hasBinaryContent(data);
-    MountFixture.kill(mounts.node(mnt));
+    ClusterFixture.kill(mounts.node(mnt));
     mounts.mount(mnt).succeeded();
     assertThat(mnt.resolve("d/file")).hasBinaryContent(data);
     mounts.discard(mnt).succeeded();
     mounts.assertGone(node);
     mounts.mount(mnt).succeeded();
     assertThat(mnt).isEmptyDirectory();
-    mounts.shell.regionfs("umount", mnt).succeeded();
+    mounts.regionfs("umount", mnt).succeeded();
     mounts.assertGone(node);
   }
 
@@ -224,11 +220,11 @@ class CliIT {
     Files.writeString(other.resolve("x"), "x");
     Files.writeString(mnt.resolve("y"), "y");
     RunningMounts.Entry node = mounts.node(other);
-    Shell.Result unmounted = mounts.shell.regionfs("umount", other).succeeded();
+    Shell.Result unmounted = mounts.regionfs("umount", other).succeeded();
     assertThat(unmounted.err()).contains("1 file has", "other hosts (a) cannot use them");
     assertThat(unmounted.out()).contains("kept 1 file", node.memoryDirectory() + "; ", "--discard");
     Shell.Result wrong =
-        mounts.shell.regionfs("umount", "--discard", mnt, "--state-dir", mounts.stateOf(other));
+        mounts.regionfs("umount", "--discard", mnt, "--state-dir", mounts.stateOf(other));
     assertThat(wrong.exit()).isEqualTo(1);
     assertThat(wrong.err()).contains("nothing was removed").hasLineCount(1);
     assertThat(mounts.discardKept(other).succeeded().out())
@@ -244,15 +240,15 @@ class CliIT {
     mounts.mount(mnt).succeeded();
     Files.writeString(mnt.resolve("file"), "lost with the host");
     RunningMounts.Entry node = mounts.node(mnt);
-    mounts.shell.regionfs("umount", mnt).succeeded();
+    mounts.regionfs("umount", mnt).succeeded();
     LentDirectory.remove(node.memoryDirectory());
     assertThat(mounts.mount(mnt).succeeded().err()).contains("memory", "gone", "EIO");
-    assertThat(mounts.shell.regionfs("status", mnt).succeeded().out()).contains("TROUBLE");
+    assertThat(mounts.regionfs("status", mnt).succeeded().out()).contains("TROUBLE");
     assertThatThrownBy(() -> Files.readString(mnt.resolve("file")))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("Input/output error");
     Files.delete(mnt.resolve("file"));
-    mounts.shell.regionfs("umount", mnt).succeeded();
+    mounts.regionfs("umount", mnt).succeeded();
     mounts.assertGone(node);
   }
 
@@ -273,8 +269,7 @@ class CliIT {
     };
     for (Object[] one : wrong) {
       Shell.Result result =
-          mounts.shell.regionfs(
-              "mount", one[2], one[3], "--state-dir", mounts.directory.resolve("s"));
+          mounts.regionfs("mount", one[2], one[3], "--state-dir", mounts.directory.resolve("s"));
       assertThat(result.exit()).as("%s", result).isEqualTo(one[0]);
       if (!one[1].equals("0.0.0.0")) {
         assertThat(result.err()).contains((String) one[1]);
@@ -313,7 +308,7 @@ class CliIT {
 
   @Test
   void doctorFindsThisMachineUsable() throws Exception {
-    Shell.Result doctor = mounts.shell.regionfs("doctor", "--json").succeeded();
+    Shell.Result doctor = mounts.regionfs("doctor", "--json").succeeded();
     assertThat(Json.parseObject(doctor.out().strip())).containsEntry("usable", true);
   }
 

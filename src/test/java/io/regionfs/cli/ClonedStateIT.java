@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
@@ -31,13 +32,9 @@ class ClonedStateIT {
         own.resolve("mnt"));
   }
 
-  private static Path state(ClusterFixture cluster, String host) {
-    return cluster.directory.resolve("host-" + host).resolve("state");
-  }
-
   private static Path copy(ClusterFixture cluster, String host, Path own) throws Exception {
     Path copy = own.resolve("copy-" + host);
-    cluster.shell.run("cp", "-a", state(cluster, host), copy).succeeded();
+    cluster.shell.run("cp", "-a", cluster.stateOfHost(host), copy).succeeded();
     return copy;
   }
 
@@ -75,16 +72,16 @@ class ClonedStateIT {
     ProcessHandle original = ProcessHandle.of(cluster.pid(1)).orElseThrow();
     try {
       cluster.cluster("pause", 1).succeeded();
-      Files.delete(state(cluster, "1").resolve("lock"));
-      mount(cluster, state(cluster, "1"), own).succeeded();
+      Files.delete(cluster.stateOfHost("1").resolve("lock"));
+      mount(cluster, cluster.stateOfHost("1"), own).succeeded();
       cluster.shell.run("sh", "-c", "kill -CONT " + original.pid()).succeeded();
-      Shell.await("the original has ended", () -> original.info().command().isEmpty());
+      await("the original has ended", () -> original.info().command().isEmpty());
     } finally {
       original.destroyForcibly();
     }
     assertThat(Files.readString(Path.of("/proc/self/mountinfo")))
         .doesNotContain(cluster.mnt(1).toString());
-    assertThat(state(cluster, "1").resolve("regionfs.log"))
+    assertThat(cluster.stateOfHost("1").resolve("regionfs.log"))
         .content()
         .contains("host clone at " + OTHER_ADDRESS + " has joined with this node's identity");
     cluster.exec(1, "touch", own.resolve("mnt/by-the-clone")).succeeded();

@@ -34,7 +34,7 @@ class ClusterClientIT {
 
   @Test
   void itSeesWhatTheHostDoesAndTheHostSeesWhatItDoes() throws Exception {
-    try (MountFixture mounts = new MountFixture()) {
+    try (ClusterFixture mounts = new ClusterFixture()) {
       Path mnt = mounts.newMountPoint("host");
       mounts.mount(mnt).succeeded();
       Files.writeString(mnt.resolve("file"), "one");
@@ -54,11 +54,11 @@ class ClusterClientIT {
         assertThat(programs(mounts, mnt)).hasSize(1);
       }
       assertThat(programs(mounts, mnt)).as("after it has ended").isEmpty();
-      mounts.discard(mnt).succeeded();
+      mounts.end(mnt);
     }
   }
 
-  private static List<?> programs(MountFixture mounts, Path mnt) {
+  private static List<?> programs(ClusterFixture mounts, Path mnt) {
     List<?> nodes = (List<?>) Objects.requireNonNull(mounts.status(mnt).get("nodes"));
     return nodes.stream()
         .filter(node -> Boolean.TRUE.equals(((Map<?, ?>) node).get("program")))

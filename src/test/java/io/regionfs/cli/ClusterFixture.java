@@ -1,38 +1,75 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.client.Addresses;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.Discarding;
+import io.regionfs.daemon.state.KeptFiles;
+import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.MountTable;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /**
- * Hosts as network namespaces, made by scripts/cluster in a directory of their own. Closing it
- * takes all of it away, whatever a failed test left.
+ * Real nodes and their mounts, in a directory of their own. With hosts, scripts/cluster starts each
+ * node in a network namespace. Without hosts, the test mounts by itself, and its commands see no
+ * other mounts of this machine. Closing takes everything away, and fails if the test has left a
+ * mount of its own.
  */
 @SuppressWarnings("try") // closed by tests, which may be interrupted
 final class ClusterFixture implements AutoCloseable {
-  /** The first replica of the metadata service. */
+  /** The first replica of the metadata service of the hosts. */
   static final String METADATA = "10.78.0.250:7470";
 
   private static final Path SCRIPT = Shell.TOP.resolve("scripts/cluster");
+  private static final int SIGKILL = 9;
+
+  /** These commands only talk to a mount, so the test's JVM can run them. */
+  private static final Set<String> ASKING =
+      Set.of(
+          "balance",
+          "check",
+          "drain",
+          "du",
+          "evict",
+          "host",
+          "move",
+          "prefetch",
+          "quota",
+          "region",
+          "seal",
+          "status");
 
   final Path directory;
   final Shell shell;
+  final RunningMounts running;
+  private final Path hostsDirectory;
   private final int hosts;
+
+  /** Without hosts. */
+  ClusterFixture() throws IOException, InterruptedException {
+    this(0);
+  }
 
   ClusterFixture(int hosts) throws IOException, InterruptedException {
     this(hosts, 1);
   }
 
   /**
+   * @param replicas of the metadata service
    * @param mountOptions of every host
    */
   ClusterFixture(int hosts, int replicas, Object... mountOptions)
@@ -62,21 +99,32 @@ final class ClusterFixture implements AutoCloseable {
 
   private ClusterFixture(int hosts, int replicas, List<Object> options, Object... mountOptions)
       throws IOException, InterruptedException {
+    assumeThat(Files.isWritable(Path.of("/dev/fuse"))).as("/dev/fuse may be opened").isTrue();
+    assumeThat(hosts == 0 || LibC.INSTANCE.getuid() == 0).as("root, to make namespaces").isTrue();
     this.hosts = hosts;
-    assumeThat(LibC.INSTANCE.getuid()).as("root, to make network namespaces").isZero();
-    Path parent = Files.createTempDirectory("regionfs-cluster-it").toRealPath();
-    directory = parent.resolve("cluster");
-    shell = new Shell(Map.of("REGIONFS_CLUSTER_DIR", directory.toString()));
+    directory = Files.createTempDirectory("regionfs-it").toRealPath();
+    hostsDirectory = directory.resolve("hosts");
+    if (hosts == 0) {
+      Path runtime = Files.createDirectory(directory.resolve("run"));
+      shell = new Shell(Map.of("REGIONFS_RUNTIME_DIR", runtime.toString()));
+      running = new RunningMounts(runtime);
+      return;
+    }
+    shell = new Shell(Map.of("REGIONFS_CLUSTER_DIR", hostsDirectory.toString()));
+    running = new RunningMounts(Directories.ofThisProcess().runtime());
     boolean up = false;
     try {
-      List<Object> command =
-          new ArrayList<>(List.of("up", hosts, "--meta", replicas, "--memory", "512M"));
+      // A log on tmpfs does not wait for the disk that all tests share.
+      List<Object> command = new ArrayList<>(List.of("up", hosts, "--meta", replicas));
+      command.addAll(List.of("--memory", "512M", "--meta-disk", "1G"));
       command.addAll(FabricUnderTest.clusterOptions());
       command.addAll(options);
       // Else each node measures the transports when it starts.
       command.addAll(List.of("--", "-o", "transport=threads"));
       command.addAll(List.of(mountOptions));
       cluster(command.toArray()).succeeded();
+      // Users must pass the directories above the mounts.
+      shell.run("sh", "-c", "chmod 755 $0 $0/hosts $0/hosts/host-*", directory).succeeded();
       up = true;
     } finally {
       if (!up) {
@@ -85,53 +133,26 @@ final class ClusterFixture implements AutoCloseable {
     }
   }
 
-  /** How many there are; their numbers begin with 1. */
-  int hosts() {
-    return hosts;
+  /** Runs a command of RegionFS. */
+  Shell.Result regionfs(Object... arguments) throws IOException, InterruptedException {
+    // A command in this JVM uses the JVM's runtime directory, as the hosts do. It must not write
+    // to descriptor 1 itself, as find does: that is the channel to Maven.
+    return hosts > 0 && ASKING.contains(arguments[0].toString())
+        ? shell.regionfsInThisJvm(arguments)
+        : shell.regionfs(arguments);
   }
 
-  Shell.Result cluster(Object... arguments) throws IOException, InterruptedException {
-    Object[] command = new Object[arguments.length + 1];
-    command[0] = SCRIPT;
-    System.arraycopy(arguments, 0, command, 1, arguments.length);
-    return shell.run(command);
-  }
-
-  /** Runs a command on a host. */
-  Shell.Result exec(int host, Object... command) throws IOException, InterruptedException {
-    return shell.run(onHost(host, command));
-  }
-
-  /** Starts one; the caller ends it. */
-  Process start(int host, Object... command) throws IOException {
-    return shell.start(onHost(host, command));
-  }
-
-  private static Object[] onHost(int host, Object... command) {
-    List<Object> words = new ArrayList<>(List.of(SCRIPT, "exec", host, "--"));
-    words.addAll(List.of(command));
-    return words.toArray();
-  }
-
-  Path secret() {
-    return directory.resolve("secret");
-  }
-
-  /** The mount of a host; files there are the host's, whoever opens them. */
-  Path mnt(int host) {
-    return directory.resolve("host-" + host).resolve("mnt");
-  }
-
-  /** The process of a host's node, which runs: it writes its number where it holds its lock. */
-  long pid(int host) throws IOException {
-    Path lock = directory.resolve("host-" + host).resolve("state/lock");
-    return Long.parseLong(Files.readString(lock).strip());
+  RunningMounts.Entry node(Path mountPoint) {
+    return running.at(mountPoint).orElseThrow();
   }
 
   /** As 'regionfs status' has it, without starting one. */
+  Map<?, ?> status(Path mountPoint) {
+    return StatusCommand.at(running, mountPoint).control().askForJson(ControlCommand.STATUS);
+  }
+
   Map<?, ?> status(int host) {
-    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
-    return StatusCommand.at(running, mnt(host)).control().askForJson(ControlCommand.STATUS);
+    return status(mnt(host));
   }
 
   /** A counter in a part of a host's status. */
@@ -140,14 +161,158 @@ final class ClusterFixture implements AutoCloseable {
     return value instanceof Long number ? number : 0;
   }
 
+  /** How many there are; their numbers begin with 1. */
+  int hosts() {
+    return hosts;
+  }
+
+  /** Runs scripts/cluster. */
+  Shell.Result cluster(Object... arguments) throws IOException, InterruptedException {
+    return shell.run(Shell.words(arguments, SCRIPT));
+  }
+
+  /** Runs a command on a host. */
+  Shell.Result exec(int host, Object... command) throws IOException, InterruptedException {
+    return shell.run(Shell.words(command, SCRIPT, "exec", host, "--"));
+  }
+
+  /** Starts one; the caller ends it. */
+  Process start(int host, Object... command) throws IOException {
+    return shell.start(Shell.words(command, SCRIPT, "exec", host, "--"));
+  }
+
+  Path secret() {
+    return hostsDirectory.resolve("secret");
+  }
+
+  /** The mount of a host; files there are the host's, whoever opens them. */
+  Path mnt(int host) {
+    return hostsDirectory.resolve("host-" + host).resolve("mnt");
+  }
+
+  /** The state directory of a host, as scripts/cluster names it: 1, or meta1. */
+  Path stateOfHost(Object host) {
+    return hostsDirectory.resolve("host-" + host).resolve("state");
+  }
+
+  /** The process of a host's node, which runs. */
+  long pid(int host) throws IOException {
+    return pidOf(stateOfHost(host));
+  }
+
+  /** A node or replica writes its number where it holds its lock. */
+  private static long pidOf(Path state) throws IOException {
+    return Long.parseLong(Files.readString(state.resolve("lock")).strip());
+  }
+
+  Path newMountPoint(String name) throws IOException {
+    return Files.createDirectory(directory.resolve(name));
+  }
+
+  Path stateOf(Path mountPoint) {
+    return directory.resolve("state-" + mountPoint.getFileName());
+  }
+
+  /** The command line of a small node with its own state directory. */
+  Object[] mountCommand(Path mountPoint, Object... more) {
+    List<Object> command = new ArrayList<>(List.of("mount", mountPoint));
+    command.addAll(List.of("--state-dir", stateOf(mountPoint)));
+    command.addAll(List.of("--memory=256M", "--name=" + mountPoint.getFileName()));
+    boolean hasAddress = Stream.of(more).anyMatch(one -> one.toString().startsWith("--listen="));
+    command.addAll(hasAddress ? List.of(FabricUnderTest.option()) : FabricUnderTest.mountOptions());
+    return Shell.words(more, command.toArray());
+  }
+
+  Shell.Result mount(Path mountPoint, Object... more) throws IOException, InterruptedException {
+    return regionfs(mountCommand(mountPoint, more));
+  }
+
+  /** Mounts a node that joins the cluster whose metadata the node of {@code first} keeps. */
+  void join(Path mountPoint, Path first) throws IOException, InterruptedException {
+    mount(mountPoint, metadataOf(first)).succeeded();
+  }
+
+  /** The option of a node that joins this one. */
+  String metadataOf(Path first) {
+    return "--meta=" + JsonFields.map(status(first), "node").get("rpcAddress");
+  }
+
+  /** The first port from this one on at which a replica can listen. It also takes the next. */
+  static int freePort(int first) throws IOException {
+    int port = first;
+    while (!Addresses.pairIsFree(InetAddress.getByName(FabricUnderTest.address()), port)) {
+      port += 2;
+    }
+    return port;
+  }
+
+  static void kill(RunningMounts.Entry node) {
+    LibC.INSTANCE.kill(Math.toIntExact(node.pid()), SIGKILL);
+    await("the killed node is gone", () -> !node.isRunning());
+  }
+
+  /** Kills the replica with this state directory, if it runs. */
+  static void killReplica(Path state) throws IOException {
+    if (!Files.exists(state.resolve("lock"))) {
+      return;
+    }
+    long pid = pidOf(state);
+    Path process = Path.of("/proc/" + pid, "cmdline");
+    if (Files.exists(process) && Files.readString(process).contains(state.toString())) {
+      LibC.INSTANCE.kill(Math.toIntExact(pid), SIGKILL);
+      await("the killed replica is gone", () -> !Files.exists(process));
+    }
+  }
+
+  /** Unmounts, and drops the files. */
+  Shell.Result discard(Path mountPoint) throws IOException, InterruptedException {
+    return regionfs("umount", "--discard", mountPoint);
+  }
+
+  /** Drops the files that an ended mount has left. */
+  Shell.Result discardKept(Path mountPoint) throws IOException, InterruptedException {
+    return regionfs("umount", "--discard", mountPoint, "--state-dir", stateOf(mountPoint));
+  }
+
+  /** Ends a mount that a test needs no longer, without starting a command. */
+  void end(Path mountPoint) throws InterruptedException {
+    RunningMounts.Entry node = node(mountPoint);
+    MountRemoval.detach(mountPoint, false);
+    MountRemoval.awaitEnd(node, Shell.PATIENCE, new WorkDisplay(node.stateDirectory(), text -> {}));
+    Discarding.of(node.stateDirectory(), node.memoryDirectory());
+  }
+
+  /** Nothing of this node is left: no process, no mount, no memory, no names, no entry. */
+  void assertGone(RunningMounts.Entry node) {
+    assertThat(node.isRunning()).as("process %s runs", node.pid()).isFalse();
+    assertThat(MountTable.now().contains(node.mountPoint())).as("mounted").isFalse();
+    assertThat(node.memoryDirectory()).doesNotExist();
+    assertThat(node.stateDirectory().resolve(KeptFiles.METADATA)).doesNotExist();
+    assertThat(node.controlSocket()).doesNotExist();
+    assertThat(running.at(node.mountPoint())).isEmpty();
+  }
+
   @Override
   public void close() throws IOException, InterruptedException {
-    // What this process has mapped keeps mounts busy until its buffers are collected.
-    System.gc();
-    try {
+    if (hosts > 0) {
+      System.gc(); // what this process has mapped keeps mounts busy until its buffers are collected
       cluster("down").succeeded();
-    } finally {
-      Files.deleteIfExists(directory.getParent());
     }
+    List<RunningMounts.Entry> left =
+        running.all().stream()
+            .filter(node -> node.mountPoint().startsWith(directory))
+            .filter(node -> !node.mountPoint().startsWith(hostsDirectory))
+            .toList();
+    left.stream().filter(RunningMounts.Entry::isRunning).forEach(ClusterFixture::kill);
+    for (MountTable.Mount mount : MountTable.now().mounts()) {
+      if (mount.mountPoint().startsWith(directory)) {
+        MountRemoval.detach(mount.mountPoint(), true);
+      }
+    }
+    for (RunningMounts.Entry node : left) {
+      LentDirectory.remove(node.memoryDirectory());
+    }
+    shell.run("rm", "-rf", "--one-file-system", directory);
+    assertThat(left).as("mounts that the test left").isEmpty();
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -197,7 +198,7 @@ class ClusterIT extends SharedCluster {
     AtomicInteger writes = new AtomicInteger();
     CompletableFuture<Integer> writer =
         CompletableFuture.supplyAsync(() -> writeUntilFailure(stop, writes));
-    Shell.await("writes go on", () -> writes.get() > 3);
+    await("writes go on", () -> writes.get() > 3);
     cluster.cluster("kill", 3).succeeded();
     try {
       assertThat(writer.get(Shell.PATIENCE.toSeconds(), TimeUnit.SECONDS)).isPositive();
@@ -282,8 +283,8 @@ class ClusterIT extends SharedCluster {
     cluster.cluster("cut", 2).succeeded();
     assertThat(cluster.cluster("status").succeeded().out()).contains("up,cut");
     cluster.cluster("heal", 2).succeeded();
-    Shell.await("host 2 is reached again", () -> Arrays.equals(readOrNothing(1, "away"), data));
-    Shell.await("it takes part again", () -> Arrays.equals(readOrNothing(2, "away"), data));
+    await("host 2 is reached again", () -> Arrays.equals(readOrNothing(1, "away"), data));
+    await("it takes part again", () -> Arrays.equals(readOrNothing(2, "away"), data));
   }
 
   private byte[] readOrNothing(int host, String name) {

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Two hosts, of which each keeps what it has seen: a change that is complete is seen at once. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class CoherenceIT extends SharedCluster {
+class CoherenceIT extends CommonCluster {
   private static final int ROUNDS = 5;
   private static final int THREADS = 4;
   private static final int STEPS = 300;

@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.KernelRelease;
+import io.regionfs.testing.Polling;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
 import java.nio.channels.FileChannel;
@@ -90,10 +91,7 @@ class CoherentOptionIT extends SharedCluster {
             writer.write(ByteBuffer.wrap(new byte[] {value}), at);
           }
           long begin = System.nanoTime();
-          while (map.get(at) != value) {
-            assertThat(System.nanoTime() - begin).isLessThan(Shell.PATIENCE.toNanos());
-            Thread.sleep(1);
-          }
+          Polling.await("the mapping follows", () -> map.get(at) == value);
           millis[i] = (System.nanoTime() - begin) / 1_000_000;
         }
         Arrays.sort(millis);

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.File;
@@ -28,15 +29,11 @@ class CopiesIT {
       print(lines)
       """;
 
-  private static boolean hasACopy(ClusterFixture cluster, Path file) {
-    try {
-      return cluster
-          .exec(2, Shell.REGIONFS, "region", file)
-          .out()
-          .matches("(?s).*copies: +\\S+; asked for on 2 hosts.*");
-    } catch (IOException | InterruptedException e) {
-      throw new AssertionError(e);
-    }
+  private static boolean hasACopy(ClusterFixture cluster, Path file) throws Exception {
+    return cluster
+        .regionfs("region", file)
+        .out()
+        .matches("(?s).*copies: +\\S+; asked for on 2 hosts.*");
   }
 
   private static String homeOf(ClusterFixture cluster, Path file)
@@ -61,7 +58,7 @@ class CopiesIT {
       File log = elsewhere.resolve("log").toFile();
       Path stop = cluster.mnt(2).resolve("stop");
       Process writer = cluster.start(2, "python3", "-c", WRITER, elsewhere.resolve("log"), stop);
-      Shell.await("it writes", () -> log.length() > 1000);
+      await("it writes", () -> log.length() > 1000);
 
       cluster.cluster("kill", 1).succeeded();
 
@@ -71,7 +68,7 @@ class CopiesIT {
         assertThat(elsewhere.resolve("small" + i)).hasContent("content " + i);
       }
       long size = log.length();
-      Shell.await("it writes on", () -> log.length() > size);
+      await("it writes on", () -> log.length() > size);
       Files.createFile(stop);
       assertThat(writer.waitFor(60, TimeUnit.SECONDS)).isTrue();
       String lines =
@@ -79,15 +76,15 @@ class CopiesIT {
       assertThat(writer.exitValue()).isZero();
       assertThat(Files.readAllLines(elsewhere.resolve("log"))).hasSize(Integer.parseInt(lines));
       assertThat(homeOf(cluster, elsewhere.resolve("log"))).isNotEqualTo(first);
-      Shell.Result checked = cluster.exec(2, Shell.REGIONFS, "check", elsewhere);
+      Shell.Result checked = cluster.regionfs("check", elsewhere);
       assertThat(checked.out()).contains("22 files with copies");
-      Shell.await("there are two again", () -> hasACopy(cluster, elsewhere.resolve("numbers")));
-      cluster.exec(2, Shell.REGIONFS, "check", elsewhere.resolve("numbers")).succeeded();
+      await("there are two again", () -> hasACopy(cluster, elsewhere.resolve("numbers")));
+      cluster.regionfs("check", elsewhere.resolve("numbers")).succeeded();
 
       // Only files without copies are missed when their host is unmounted.
       Files.writeString(cluster.mnt(3).resolve("safe/last"), "copied");
       Files.writeString(cluster.mnt(3).resolve("single"), "not copied");
-      Shell.await("all have copies", () -> cluster.counter(3, "copies", "incompleteFiles") == 0);
+      await("all have copies", () -> cluster.counter(3, "copies", "incompleteFiles") == 0);
       assertThat(cluster.exec(3, Shell.REGIONFS, "umount", cluster.mnt(3)).succeeded().err())
           .contains("1 file has its bytes in this host's memory");
       assertThat(elsewhere.resolve("last")).hasContent("copied");

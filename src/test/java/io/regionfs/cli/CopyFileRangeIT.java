@@ -9,7 +9,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /** copy_file_range(2) on one of three hosts, from and to files of each. */
-class CopyFileRangeIT extends SharedCluster {
+class CopyFileRangeIT extends CommonCluster {
   private static final int HOSTS = 3;
 
   private static final String PROGRAM =
@@ -27,10 +27,6 @@ class CopyFileRangeIT extends SharedCluster {
       """;
 
   private static final String EINVAL = "-22";
-
-  CopyFileRangeIT() {
-    super(HOSTS, 1);
-  }
 
   /** On the first host. */
   private String copy(String source, int from, String target, int to, long length)
@@ -65,6 +61,8 @@ class CopyFileRangeIT extends SharedCluster {
 
   @Test
   void fromEachHomeToEach() throws Exception {
+    long bySecond = copiesBetweenHomes(2);
+    long byThird = copiesBetweenHomes(3);
     for (int home = 1; home <= HOSTS; home++) {
       byte[] data = make(home, "from" + home, 3_000_000);
       for (int other = 1; other <= HOSTS; other++) {
@@ -80,8 +78,8 @@ class CopyFileRangeIT extends SharedCluster {
         }
       }
     }
-    assertThat(copiesBetweenHomes(2)).as("of host 3's file").isPositive();
-    assertThat(copiesBetweenHomes(3)).as("of host 2's file").isPositive();
+    assertThat(copiesBetweenHomes(2)).as("of host 3's file").isGreaterThan(bySecond);
+    assertThat(copiesBetweenHomes(3)).as("of host 2's file").isGreaterThan(byThird);
   }
 
   @Test

@@ -4,6 +4,7 @@ import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,7 +20,7 @@ final class CreatingFiles extends Work<Integer> {
   private static final int PAUSE_MILLIS = 5;
 
   /** Far above what a fail-over takes: it says "did not hang", the benchmark says how long. */
-  private static final Duration LONGEST_PAUSE = Shell.patience(Duration.ofSeconds(30));
+  private static final Duration LONGEST_PAUSE = Polling.patience(Duration.ofSeconds(30));
 
   CreatingFiles(ClusterFixture cluster, ExecutorService threads) {
     super(cluster, threads);

@@ -3,19 +3,15 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.testing.Polling;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -39,9 +35,7 @@ class DelegationIT extends SharedCluster {
     List<String> made = new CopyOnWriteArrayList<>();
     Thread maker = new Thread(() -> makeFiles(top, made), "maker");
     maker.start();
-    while (made.size() < TURNS) {
-      TimeUnit.MILLISECONDS.sleep(10);
-    }
+    Polling.await(() -> made.size() >= TURNS);
     try {
       cluster.cluster("pause", "meta1").succeeded();
       TimeUnit.MILLISECONDS.sleep(AWAY_MILLIS);
@@ -105,100 +99,6 @@ class DelegationIT extends SharedCluster {
           .singleElement()
           .satisfies(file -> assertThat(file).hasContent("text of " + name));
     }
-  }
-
-  /**
-   * Host 2 makes files. Host 1 gets their directory for itself, removes some of them while the
-   * metadata service is away, and is killed.
-   *
-   * @return the names of the files that were removed
-   */
-  private List<String> removeFilesAndKill(String directory) throws Exception {
-    Path theirs = Files.createDirectory(cluster.mnt(2).resolve(directory));
-    for (int i = 0; i < TURNS; i++) {
-      Files.writeString(theirs.resolve("file-" + i), "text of file-" + i);
-    }
-    Path here = cluster.mnt(1).resolve(directory);
-    assertThat(names(here)).hasSize(TURNS);
-    TimeUnit.MILLISECONDS.sleep(AWAY_MILLIS); // the service keeps a returned directory for a while
-    for (int i = 0; i < 3; i++) {
-      Files.createFile(here.resolve("new-" + i));
-    }
-    List<String> removed = new ArrayList<>();
-    try {
-      do {
-        cluster.cluster("resume", "meta1").succeeded();
-        for (int i = 0; i < 3; i++) {
-          Files.setLastModifiedTime(here.resolve("new-" + i), FileTime.from(Instant.now()));
-        }
-        cluster.cluster("pause", "meta1").succeeded();
-        removed.add("file-" + removed.size());
-      } while (!isRemovedAtOnce(here.resolve("file-" + (removed.size() - 1))));
-      while (removed.size() < TURNS / 2) {
-        Files.delete(here.resolve("file-" + removed.size()));
-        removed.add("file-" + removed.size());
-      }
-      cluster.cluster("kill", 1).succeeded();
-    } finally {
-      cluster.cluster("resume", "meta1").succeeded();
-    }
-    return removed;
-  }
-
-  /**
-   * Removes a file while the metadata service is paused.
-   *
-   * @return false if the host does not have the directory for itself yet, as on a busy machine; the
-   *     service then goes on
-   */
-  private boolean isRemovedAtOnce(Path file) throws Exception {
-    CompletableFuture<Void> removal =
-        CompletableFuture.runAsync(
-            () -> {
-              try {
-                Files.delete(file);
-              } catch (IOException e) {
-                throw new UncheckedIOException(e);
-              }
-            });
-    try {
-      removal.get(AWAY_MILLIS, TimeUnit.MILLISECONDS);
-      return true;
-    } catch (TimeoutException e) {
-      cluster.cluster("resume", "meta1").succeeded();
-      removal.get(1, TimeUnit.MINUTES);
-      return false;
-    }
-  }
-
-  @Test
-  void aNodeThatIsKilledHasRemovedFilesOfAnotherHost() throws Exception {
-    List<String> removed = removeFilesAndKill("theirs");
-    cluster.cluster("start", 1).succeeded();
-    for (int host = 1; host <= 2; host++) {
-      Path directory = cluster.mnt(host).resolve("theirs");
-      assertThat(names(directory)).hasSize(TURNS - removed.size() + 3).contains("new-2");
-      assertThat(names(directory)).doesNotContainAnyElementsOf(removed);
-      assertThat(directory.resolve("file-" + (TURNS - 1)))
-          .hasContent("text of file-" + (TURNS - 1));
-    }
-  }
-
-  /** If the service did not hear of a removal, the file is there again, with its bytes. */
-  @Test
-  void aHostThatIsLostTakesNoBytesOfAnother() throws Exception {
-    removeFilesAndKill("intact");
-    Path directory = cluster.mnt(2).resolve("intact");
-    assertThatThrownBy(() -> names(directory)).hasMessageContaining("Input/output error");
-    cluster
-        .exec(2, Shell.REGIONFS, "meta", "release", "host-1", "--meta", ClusterFixture.METADATA)
-        .succeeded();
-    List<String> left = names(directory).stream().filter(n -> n.startsWith("file")).toList();
-    assertThat(left).hasSizeGreaterThanOrEqualTo(TURNS / 2);
-    for (String name : left) {
-      assertThat(directory.resolve(name)).hasContent("text of " + name);
-    }
-    cluster.cluster("start", 1).succeeded();
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
@@ -52,9 +53,9 @@ class DrainIT extends SharedCluster {
 
   @AfterEach
   void removeAll() throws Exception {
-    cluster.exec(3, Shell.REGIONFS, "drain", "--undo", "host-1", cluster.mnt(3)).succeeded();
+    cluster.regionfs("drain", "--undo", "host-1", cluster.mnt(3)).succeeded();
     cluster.exec(3, "find", cluster.mnt(3), "-mindepth", "1", "-delete").succeeded();
-    Shell.await(
+    await(
         "all know that the memory is free", () -> isEmptyFor(1) && isEmptyFor(2) && isEmptyFor(3));
   }
 
@@ -72,7 +73,7 @@ class DrainIT extends SharedCluster {
   }
 
   private Shell.Result drain() throws Exception {
-    return cluster.exec(3, Shell.REGIONFS, "drain", "host-1", cluster.mnt(3)).succeeded();
+    return cluster.regionfs("drain", "host-1", cluster.mnt(3)).succeeded();
   }
 
   private long held(int host) {
@@ -88,16 +89,14 @@ class DrainIT extends SharedCluster {
       cluster.start(3, "python3", "-c", PROGRAM, copied)
     };
     try {
-      Shell.await(
+      await(
           "they work",
           () -> Files.exists(plain.resolve("started")) && Files.exists(copied.resolve("started")));
 
       assertThat(drain().err()).isEmpty();
 
-      Shell.await("nothing is left", () -> cluster.counter(1, "regions", "own") + held(1) == 0);
-      cluster
-          .exec(3, Shell.REGIONFS, "check", copied.resolve("base"), copied.resolve("mapped"))
-          .succeeded();
+      await("nothing is left", () -> cluster.counter(1, "regions", "own") + held(1) == 0);
+      cluster.regionfs("check", copied.resolve("base"), copied.resolve("mapped")).succeeded();
     } finally {
       Files.createDirectory(plain.resolve("stop"));
       Files.createDirectory(copied.resolve("stop"));
@@ -109,18 +108,18 @@ class DrainIT extends SharedCluster {
   void copiesLeaveUnlessAllOtherHostsHaveOne() throws Exception {
     Path two = Files.writeString(directory("two", 2, 3).resolve("file"), "two");
     Path three = Files.writeString(directory("three", 1, 3).resolve("file"), "three");
-    Shell.await("all have copies", () -> held(1) + held(2) + held(3) == 4);
+    await("all have copies", () -> held(1) + held(2) + held(3) == 4);
     for (String host : new String[] {"host-3", "host-2"}) { // the last home's copy ends first
-      cluster.exec(3, Shell.REGIONFS, "move", "--to", host, two).succeeded();
+      cluster.regionfs("move", "--to", host, two).succeeded();
     }
     cluster.exec(3, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, two).succeeded();
-    assertThat(cluster.exec(3, Shell.REGIONFS, "region", two).out()).contains("host-1; asked for");
+    assertThat(cluster.regionfs("region", two).out()).contains("host-1; asked for");
 
     assertThat(drain().err()).startsWith("1 copy stays");
 
-    assertThat(cluster.exec(3, Shell.REGIONFS, "region", two).out()).contains("host-3; asked for");
+    assertThat(cluster.regionfs("region", two).out()).contains("host-3; asked for");
     assertThat(cluster.counter(1, "regions", "own")).isZero();
-    cluster.exec(3, Shell.REGIONFS, "check", cluster.mnt(3)).succeeded();
+    cluster.regionfs("check", cluster.mnt(3)).succeeded();
     assertThat(two).hasContent("two");
     assertThat(three).hasContent("three");
   }
@@ -133,16 +132,16 @@ class DrainIT extends SharedCluster {
     cluster.cluster("slow", 1, 30).succeeded();
     try {
       cluster.exec(2, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, file).succeeded();
-      Shell.await("it has begun", () -> held(1) == 1);
+      await("it has begun", () -> held(1) == 1);
 
       assertThat(drain().out()).startsWith("1 file with");
     } finally {
       cluster.cluster("heal", 1).succeeded();
     }
 
-    assertThat(cluster.exec(2, Shell.REGIONFS, "region", file).out()).contains("host-3; asked for");
-    Shell.await("nothing is left", () -> held(1) == 0);
-    cluster.exec(2, Shell.REGIONFS, "check", file).succeeded();
+    assertThat(cluster.regionfs("region", file).out()).contains("host-3; asked for");
+    await("nothing is left", () -> held(1) == 0);
+    cluster.regionfs("check", file).succeeded();
   }
 
   @Test
@@ -157,18 +156,18 @@ class DrainIT extends SharedCluster {
     awaitUsed(3, 48);
     assertThat(held(2)).isEqualTo(6);
 
-    cluster.exec(3, Shell.REGIONFS, "balance", cluster.mnt(3)).succeeded();
+    cluster.regionfs("balance", cluster.mnt(3)).succeeded();
 
     for (int host = 1; host <= 3; host++) {
       int one = host;
-      Shell.await("it has a third", () -> cluster.counter(one, "regions", "own") + held(one) == 4);
+      await("it has a third", () -> cluster.counter(one, "regions", "own") + held(one) == 4);
     }
-    cluster.exec(3, Shell.REGIONFS, "check", copied).succeeded();
+    cluster.regionfs("check", copied).succeeded();
   }
 
   /** Waits until a host knows that the cluster uses so much memory. */
   private void awaitUsed(int host, long mebibytes) throws Exception {
-    Shell.await(
+    await(
         "it knows how full all are",
         () -> cluster.counter(host, "capacity", "clusterUsedBytes") == mebibytes << 20);
     // Status asks the service. Copies are placed by a list of hosts that is cached for a second.
@@ -183,17 +182,17 @@ class DrainIT extends SharedCluster {
     Path file = cluster.mnt(1).resolve("file1");
     cluster.exec(1, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, file).succeeded();
 
-    Shell.await(
+    await(
         "all know how full they are",
         () ->
             cluster.counter(1, "capacity", "clusterUsedBytes") == 120 << 20
                 && held(2) + held(3) == 0);
-    assertThat(cluster.exec(1, Shell.REGIONFS, "status", cluster.mnt(1)).out())
+    assertThat(cluster.regionfs("status", cluster.mnt(1)).out())
         .contains("MiB for 1 file of this host");
 
     Files.delete(cluster.mnt(2).resolve("file2"));
-    Shell.await("the copy is made", () -> cluster.counter(1, "copies", "incompleteFiles") == 0);
-    cluster.exec(1, Shell.REGIONFS, "check", file).succeeded();
+    await("the copy is made", () -> cluster.counter(1, "copies", "incompleteFiles") == 0);
+    cluster.regionfs("check", file).succeeded();
   }
 
   /** The path of a new file whose first stripe is at host 1. */
@@ -209,14 +208,14 @@ class DrainIT extends SharedCluster {
     new Random(1).nextBytes(bytes);
     Path file = Files.write(stripedOver(2), bytes);
     assertThat(drain().out()).contains("has left host-1");
-    Shell.await("nothing is left", () -> cluster.counter(1, "regions", "own") == 0);
+    await("nothing is left", () -> cluster.counter(1, "regions", "own") == 0);
     assertThat(Arrays.mismatch(Files.readAllBytes(file), bytes)).isEqualTo(-1);
   }
 
   @Test
   void stripesStayIfAllHostsHaveSome() throws Exception {
     Path file = Files.writeString(stripedOver(3), "text");
-    Shell.Result result = cluster.exec(3, Shell.REGIONFS, "drain", "host-1", cluster.mnt(3));
+    Shell.Result result = cluster.regionfs("drain", "host-1", cluster.mnt(3));
     assertThat(result.exit()).isEqualTo(1);
     assertThat(result.err()).contains("all other hosts have stripes of it already");
     assertThat(file).hasContent("text");

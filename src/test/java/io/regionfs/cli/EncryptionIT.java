@@ -49,10 +49,7 @@ class EncryptionIT {
 
   private static Shell.Result status(ClusterFixture cluster, Object... environment)
       throws Exception {
-    Object[] command = new Object[environment.length + 5];
-    System.arraycopy(environment, 0, command, 0, environment.length);
-    Object[] words = {Shell.REGIONFS, "meta", "status", "--meta", ClusterFixture.METADATA};
-    System.arraycopy(words, 0, command, environment.length, words.length);
-    return cluster.exec(1, command);
+    Object[] status = {Shell.REGIONFS, "meta", "status", "--meta", ClusterFixture.METADATA};
+    return cluster.exec(1, Shell.words(status, environment));
   }
 }

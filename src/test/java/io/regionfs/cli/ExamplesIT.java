@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
@@ -16,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The programs of docs/examples, as their README has them run. */
-class ExamplesIT {
+class ExamplesIT extends CommonCluster {
   private static final Path EXAMPLES = Shell.TOP.resolve("docs/examples");
 
   @TempDir private Path built;
@@ -25,34 +26,26 @@ class ExamplesIT {
   ExamplesIT() {}
 
   @Test
-  @SuppressWarnings("try") // an interrupt while the cluster goes down ends the test
   void aBorrowerUsesTheMemoryOfAnOwner() throws Exception {
-    try (ClusterFixture cluster = new ClusterFixture(2)) {
-      boolean c = has(cluster, "cc");
-      boolean python = has(cluster, "python3");
-      assumeThat(c || python).as("cc or python3, to run the examples").isTrue();
-      if (c) {
-        compile(cluster, "owner");
-        compile(cluster, "borrower");
-        meet(cluster, "c", new Object[] {built.resolve("owner")}, built.resolve("borrower"));
-      }
-      if (python) {
-        Path owner = EXAMPLES.resolve("owner.py");
-        meet(
-            cluster,
-            "py",
-            new Object[] {"python3", owner},
-            "python3",
-            EXAMPLES.resolve("borrower.py"));
-      }
+    boolean c = has("cc");
+    boolean python = has("python3");
+    assumeThat(c || python).as("cc or python3, to run the examples").isTrue();
+    if (c) {
+      compile("owner");
+      compile("borrower");
+      meet("c", new Object[] {built.resolve("owner")}, built.resolve("borrower"));
+    }
+    if (python) {
+      Path owner = EXAMPLES.resolve("owner.py");
+      meet("py", new Object[] {"python3", owner}, "python3", EXAMPLES.resolve("borrower.py"));
     }
   }
 
-  private static boolean has(ClusterFixture cluster, String program) throws Exception {
+  private boolean has(String program) throws Exception {
     return cluster.shell.run("sh", "-c", "command -v " + program).exit() == 0;
   }
 
-  private void compile(ClusterFixture cluster, String name) throws Exception {
+  private void compile(String name) throws Exception {
     cluster
         .shell
         .run(
@@ -66,13 +59,12 @@ class ExamplesIT {
         .succeeded();
   }
 
-  private static void meet(
-      ClusterFixture cluster, String name, Object[] ownerProgram, Object... borrowerProgram)
+  private void meet(String name, Object[] ownerProgram, Object... borrowerProgram)
       throws Exception {
     Process owner = cluster.start(1, with(ownerProgram, cluster.mnt(1).resolve(name)));
     try {
       Path borrowed = cluster.mnt(2).resolve(name);
-      Shell.await("the owner has stored", () -> firstByte(borrowed) == 42);
+      await("the owner has stored", () -> firstByte(borrowed) == 42);
       Shell.Result result = cluster.exec(2, with(borrowerProgram, borrowed));
       assertThat(result.succeeded().out()).isEqualTo("borrower: stored 84\n");
       assertThat(owner.waitFor(Shell.PATIENCE.toSeconds(), TimeUnit.SECONDS)).isTrue();

@@ -24,7 +24,7 @@ class FirstStepsIT {
 
   @Test
   void gettingStartedMountsOnOneMachine() throws Exception {
-    try (MountFixture mounts = new MountFixture()) {
+    try (ClusterFixture mounts = new ClusterFixture()) {
       Path mount = mounts.directory.resolve("regions");
       // The state stays in the test's directory, and the node does not measure the transports.
       String prelude =

@@ -1,13 +1,12 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.client.Addresses;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -19,13 +18,13 @@ import org.junit.jupiter.api.Timeout;
 /** A metadata service on a disk that fills up: a small tmpfs. */
 @Timeout(value = 5, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class FullDiskIT {
-  private static final int SIGTERM = 15;
+
   private static final int FIRST_PORT = 17_700;
 
-  private MountFixture mounts = new MountFixture();
+  private ClusterFixture mounts = new ClusterFixture();
   private Path disk = Path.of("");
 
-  FullDiskIT() throws IOException {}
+  FullDiskIT() throws Exception {}
 
   @BeforeEach
   void makeDisk() throws Exception {
@@ -36,26 +35,16 @@ class FullDiskIT {
 
   @AfterEach
   void nothingIsLeft() throws Exception {
-    Path lock = disk.resolve("state/lock");
-    if (Files.exists(lock)) {
-      int pid = Integer.parseInt(Files.readString(lock).strip());
-      LibC.INSTANCE.kill(pid, SIGTERM);
-      Shell.await("the service ends", () -> !Files.exists(Path.of("/proc/" + pid)));
-    }
+    ClusterFixture.killReplica(disk.resolve("state"));
     mounts.shell.run("umount", disk);
     mounts.close();
   }
 
   @Test
   void withoutRoomNothingChangesAndStatusSaysSo() throws Exception {
-    int port = FIRST_PORT;
-    while (!Addresses.pairIsFree(InetAddress.getByName(FabricUnderTest.address()), port)) {
-      port += 2;
-    }
-    String address = FabricUnderTest.address() + ":" + port;
+    String address = FabricUnderTest.address() + ":" + ClusterFixture.freePort(FIRST_PORT);
     Path state = disk.resolve("state");
     mounts
-        .shell
         .regionfs(
             "meta",
             "--listen",
@@ -71,18 +60,18 @@ class FullDiskIT {
     Files.createDirectory(mnt.resolve("before"));
     Path filler = disk.resolve("filler");
     mounts.shell.run("sh", "-c", "head -c 200M /dev/zero >" + filler);
-    Shell.await("no change is taken", () -> !tryToMake(mnt.resolve("during")));
+    await("no change is taken", () -> !tryToMake(mnt.resolve("during")));
     assertThatThrownBy(() -> Files.createDirectory(mnt.resolve("other")))
         .hasMessageContaining("No space left");
     assertThat(mnt.resolve("before")).isEmptyDirectory();
     Files.delete(mnt.resolve("before"));
-    assertThat(mounts.shell.regionfs("status", mnt).succeeded().out()).contains("TROUBLE");
+    assertThat(mounts.regionfs("status", mnt).succeeded().out()).contains("TROUBLE");
     Object trouble = JsonFields.map(mounts.status(mnt), "metadata").get("trouble");
     assertThat(trouble).asString().contains("replica 1").isNotEqualTo("");
     Files.delete(filler);
-    Shell.await("it goes on by itself", () -> tryToMake(mnt.resolve("after")));
-    assertThat(mounts.shell.regionfs("status", mnt).succeeded().out()).doesNotContain("TROUBLE");
-    mounts.shell.regionfs("umount", mnt).succeeded();
+    await("it goes on by itself", () -> tryToMake(mnt.resolve("after")));
+    assertThat(mounts.regionfs("status", mnt).succeeded().out()).doesNotContain("TROUBLE");
+    mounts.regionfs("umount", mnt).succeeded();
   }
 
   /** Makes the directory and removes it again. */

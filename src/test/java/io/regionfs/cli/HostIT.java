@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Polling;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,21 +33,20 @@ class HostIT {
       assertThat(du(cluster, "host", one)).contains("3  host-2", "1.0 MiB      1  host-1");
       assertThat(lost(cluster, one).out()).isEmpty();
 
-      Shell.Result working = cluster.shell.regionfs("host", "forget", "host-2", one);
+      Shell.Result working = cluster.regionfs("host", "forget", "host-2", one);
       assertThat(working.exit()).isEqualTo(1);
       cluster.cluster("kill", 2).succeeded();
       Shell.Result lost = lost(cluster, one);
       assertThat(lost.out()).as("they may come back").isEmpty();
       assertThat(lost.err()).contains("host-2 is away with 2 files");
-      assertThat(cluster.shell.regionfs("find", "--away", "--json", one).succeeded().out())
+      assertThat(cluster.regionfs("find", "--away", "--json", one).succeeded().out())
           .contains("{\"path\":\"" + one + "/c/there\"", "\"health\":\"away\",\"host\":\"host-2\"")
           .hasLineCount(1);
-      Shell.Result refused = cluster.shell.regionfs("host", "forget", "host-2", one);
-      long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-      while (refused.err().matches("(?s).*it is (up|at work).*") && System.nanoTime() < end) {
-        Thread.sleep(200);
-        refused = cluster.shell.regionfs("host", "forget", "host-2", one);
-      }
+      Object[] forget = {"host", "forget", "host-2", one};
+      Polling.await(
+          "its lease is over",
+          () -> !cluster.regionfs(forget).err().matches("(?s).*it is (up|at work).*"));
+      Shell.Result refused = cluster.regionfs(forget);
       assertThat(refused.exit()).isEqualTo(1);
       assertThat(refused.err()).contains("host-2 stays", "find --away");
 
@@ -60,8 +60,8 @@ class HostIT {
       assertThat(one.resolve("c")).isEmptyDirectory();
       assertThat(one.resolve("a/b/here")).hasSize(1 << 20);
       Files.delete(one.resolve("empty"));
-      cluster.shell.regionfs("host", "forget", "host-2", one).succeeded();
-      String hosts = cluster.shell.regionfs("host", "list", one).succeeded().out();
+      cluster.regionfs("host", "forget", "host-2", one).succeeded();
+      String hosts = cluster.regionfs("host", "list", one).succeeded().out();
       assertThat(hosts).contains("host-1").doesNotContain("host-2");
     }
   }
@@ -74,10 +74,10 @@ class HostIT {
   }
 
   private static String du(ClusterFixture cluster, String by, Path directory) throws Exception {
-    return cluster.shell.regionfs("du", "--by", by, directory).succeeded().out();
+    return cluster.regionfs("du", "--by", by, directory).succeeded().out();
   }
 
   private static Shell.Result lost(ClusterFixture cluster, Path directory) throws Exception {
-    return cluster.shell.regionfs("find", "--lost", directory).succeeded();
+    return cluster.regionfs("find", "--lost", directory).succeeded();
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
@@ -29,24 +30,24 @@ class HurtFilesIT {
       assertThat(cluster.exec(2, Shell.REGIONFS, "umount", cluster.mnt(2)).succeeded().err())
           .contains("1 file has its bytes in this host's memory");
       assertThat(cluster.status(1).get("hurtFiles")).isEqualTo(hurt(2, 1, 0));
-      assertThat(cluster.exec(1, Shell.REGIONFS, "status", here).succeeded().out())
+      assertThat(cluster.regionfs("status", here).succeeded().out())
           .containsPattern("TROUBLE: +\\S+ is down: 1 file cannot be read");
-      assertThat(cluster.exec(1, Shell.REGIONFS, "find", "--away", here).succeeded().out().lines())
+      assertThat(cluster.regionfs("find", "--away", here).succeeded().out().lines())
           .containsExactly(here.resolve("single").toString());
 
       cluster.cluster("power-off", 2).succeeded();
       cluster.cluster("start", 2).succeeded();
-      Shell.await("it is repaired", () -> hurt(0, 0, 1).equals(cluster.status(1).get("hurtFiles")));
-      assertThat(cluster.exec(1, Shell.REGIONFS, "find", "--lost", here).succeeded().out().lines())
+      await("it is repaired", () -> hurt(0, 0, 1).equals(cluster.status(1).get("hurtFiles")));
+      assertThat(cluster.regionfs("find", "--lost", here).succeeded().out().lines())
           .containsExactly(here.resolve("single").toString());
       assertThat(cluster.counter(2, "copies", "held")).isEqualTo(2);
       try (var empty = Files.newOutputStream(safe.resolve("empty so far"))) {
-        assertThat(cluster.exec(1, Shell.REGIONFS, "check", here).succeeded().out())
+        assertThat(cluster.regionfs("check", here).succeeded().out())
             .startsWith("3 files with copies");
       }
 
       Files.delete(here.resolve("single"));
-      Shell.await("all is well", () -> JsonFields.list(cluster.status(1), "trouble").isEmpty());
+      await("all is well", () -> JsonFields.list(cluster.status(1), "trouble").isEmpty());
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.daemon.state.Checkpointer;
@@ -19,12 +20,12 @@ import org.junit.jupiter.api.Timeout;
 class KeepOnDiskIT {
   private static final int SIGTERM = 15;
 
-  private MountFixture fixture;
+  private ClusterFixture fixture;
   private Path mnt = Path.of("");
 
   @BeforeEach
-  void make() throws IOException {
-    fixture = new MountFixture();
+  void make() throws Exception {
+    fixture = new ClusterFixture();
     mnt = fixture.newMountPoint("kept");
   }
 
@@ -50,7 +51,7 @@ class KeepOnDiskIT {
     fixture.shell.run("sh", "-c", make.formatted(mnt)).succeeded();
     String before = listing();
     LibC.INSTANCE.kill(Math.toIntExact(node.pid()), SIGTERM);
-    Shell.await("the node has ended", () -> !node.isRunning());
+    await("the node has ended", () -> !node.isRunning());
     assertThat(Checkpointer.text(node.stateDirectory())).contains("on disk in " + disk);
 
     LentDirectory.remove(node.memoryDirectory()); // unmounts the tmpfs, as a restart does

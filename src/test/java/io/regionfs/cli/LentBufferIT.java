@@ -30,7 +30,7 @@ class LentBufferIT {
 
   @Test
   void aMountUsesTheMemoryOfAProgram() throws Exception {
-    try (MountFixture mounts = new MountFixture()) {
+    try (ClusterFixture mounts = new ClusterFixture()) {
       Path mnt = mounts.newMountPoint("host");
       mounts.mount(mnt).succeeded();
       Object service = JsonFields.map(mounts.status(mnt), "node").get("rpcAddress");
@@ -44,7 +44,7 @@ class LentBufferIT {
         Path path = files.getPath("/memory");
         try (Closeable lent = Region.lend(path, memory)) {
           used(file, path, memory);
-          mounts.shell.regionfs("quota", "check", mnt).succeeded();
+          mounts.regionfs("quota", "check", mnt).succeeded();
           assertThatThrownBy(() -> Region.lend(path, memory).close())
               .isInstanceOf(FileAlreadyExistsException.class);
           assertThat(lent).isNotNull();
@@ -56,7 +56,7 @@ class LentBufferIT {
         assertThat(left).isNotNull();
       }
       assertThat(file).as("the program has left").doesNotExist();
-      mounts.discard(mnt).succeeded();
+      mounts.end(mnt);
     }
   }
 

@@ -13,13 +13,9 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /** The programs of docs/examples/library, as their README has them run. */
-class LibraryExamplesIT extends SharedCluster {
+class LibraryExamplesIT extends CommonCluster {
   private static final Path EXAMPLES = Shell.TOP.resolve("docs/examples/library");
   private static final String CLUSTER = "regionfs://" + ClusterFixture.METADATA;
-
-  LibraryExamplesIT() {
-    super(3, 1);
-  }
 
   @Test
   void workersOfThreeHostsCountWords() throws Exception {

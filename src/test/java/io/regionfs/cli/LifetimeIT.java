@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -31,7 +32,7 @@ class LifetimeIT extends SharedCluster {
         "exec 3>>'FILE'; printf 'bytes of the owner' >&3; read end"
             .replace("FILE", file.toString());
     Process owner = cluster.shell.startWithInput("sh", "-c", program);
-    Shell.await("the owner has written", () -> size(file) > 0);
+    await("the owner has written", () -> size(file) > 0);
     set(file, "owner");
     return owner;
   }
@@ -61,7 +62,7 @@ class LifetimeIT extends SharedCluster {
 
   private static void awaitGone(Path file) throws InterruptedException {
     long begin = System.nanoTime();
-    Shell.await(file + " is gone", () -> !Files.exists(file));
+    await(file + " is gone", () -> !Files.exists(file));
     assertThat(TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begin))
         .isLessThanOrEqualTo(MOST_SECONDS);
   }
@@ -91,7 +92,7 @@ class LifetimeIT extends SharedCluster {
       assertThat(reader.read()).isEqualTo('b');
       owner.destroyForcibly();
       awaitGone(cluster.mnt(2).resolve("killed"));
-      Shell.await("no old bytes", () -> isEmpty(reader));
+      await("no old bytes", () -> isEmpty(reader));
     }
   }
 
@@ -174,7 +175,7 @@ class LifetimeIT extends SharedCluster {
     assertThatThrownBy(() -> set(cluster.mnt(2).resolve("attribute"), "owner:1"))
         .hasMessageContaining("not supported");
     set(file, "owner:" + ProcessHandle.current().pid());
-    assertThat(cluster.shell.regionfs("region", file).succeeded().out())
+    assertThat(cluster.regionfs("region", file).succeeded().out())
         .contains("process " + ProcessHandle.current().pid());
     set(file, "file");
     assertThat(get(file, "regionfs.lifetime")).isEqualTo("file");

@@ -8,23 +8,14 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.UserDefinedFileAttributeView;
-import java.util.Comparator;
 import java.util.List;
-import java.util.stream.Stream;
 
 /**
  * Where a program's files are: on a plain tmpfs, whose results are right, on RegionFS at home on
  * the program's host, and at home on another host.
  */
-@SuppressWarnings("try") // closed by tests, which may be interrupted
-final class MappedPlaces implements AutoCloseable {
-  final ClusterFixture cluster;
-  private final Path tmpfs;
-
-  MappedPlaces(Object... mountOptions) throws IOException, InterruptedException {
-    cluster = new ClusterFixture(2, 1, mountOptions);
-    tmpfs = Files.createTempDirectory(Path.of("/dev/shm"), "regionfs-it");
-  }
+final class MappedPlaces {
+  private MappedPlaces() {}
 
   /** What a program does with files; returns what it found in them. */
   @FunctionalInterface
@@ -37,9 +28,16 @@ final class MappedPlaces implements AutoCloseable {
   }
 
   /** The same is found in each place. */
-  void compare(String name, List<String> files, Use use) throws Exception {
-    Path plain = make(tmpfs.resolve(name), files);
-    String expected = use.in(plain, plain);
+  static void compare(ClusterFixture cluster, String name, List<String> files, Use use)
+      throws Exception {
+    Path tmpfs = Files.createTempDirectory(Path.of("/dev/shm"), "regionfs-it");
+    String expected;
+    try {
+      Path plain = make(tmpfs.resolve(name), files);
+      expected = use.in(plain, plain);
+    } finally {
+      cluster.shell.run("rm", "-r", tmpfs).succeeded();
+    }
     assertThat(expected).as("found on tmpfs").isNotBlank();
     for (int home = 1; home <= 2; home++) {
       String directory = name + "-at-" + home;
@@ -68,16 +66,5 @@ final class MappedPlaces implements AutoCloseable {
     ByteBuffer value = ByteBuffer.allocate(attributes.size("regionfs.home"));
     attributes.read("regionfs.home", value);
     return new String(value.array(), StandardCharsets.UTF_8);
-  }
-
-  @Override
-  public void close() throws IOException, InterruptedException {
-    try (Stream<Path> all = Files.walk(tmpfs)) {
-      for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(path);
-      }
-    } finally {
-      cluster.close();
-    }
   }
 }

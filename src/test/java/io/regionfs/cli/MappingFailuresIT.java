@@ -82,7 +82,7 @@ class MappingFailuresIT extends SharedCluster {
       map.put(8, (byte) 8);
       home.write(ByteBuffer.wrap(new byte[] {7}), 7);
       assertThat(map.get(7)).as("the page is kept until a refresh").isZero();
-      Shell.Result refreshed = cluster.shell.regionfs("refresh", path).succeeded();
+      Shell.Result refreshed = cluster.regionfs("refresh", path).succeeded();
       assertThat(refreshed.out() + refreshed.err()).isEmpty();
       assertThat(map.get(7)).isEqualTo((byte) 7);
       assertThat(Files.readAllBytes(cluster.mnt(1).resolve("shown"))[8]).isEqualTo((byte) 8);
@@ -93,16 +93,16 @@ class MappingFailuresIT extends SharedCluster {
   void refreshSaysWhatItCannotRefresh() throws Exception {
     Path elsewhere = Files.createTempFile("regionfs-elsewhere", "");
     try {
-      Shell.Result outside = cluster.shell.regionfs("refresh", elsewhere);
+      Shell.Result outside = cluster.regionfs("refresh", elsewhere);
       assertThat(outside.exit()).isEqualTo(1);
       assertThat(outside.err()).contains("is not in a RegionFS mount");
     } finally {
       Files.delete(elsewhere);
     }
-    Shell.Result directory = cluster.shell.regionfs("refresh", cluster.mnt(2));
+    Shell.Result directory = cluster.regionfs("refresh", cluster.mnt(2));
     assertThat(directory.exit()).isEqualTo(1);
     assertThat(directory.err()).contains("is not a file");
-    Shell.Result missing = cluster.shell.regionfs("refresh", cluster.mnt(2).resolve("missing"));
+    Shell.Result missing = cluster.regionfs("refresh", cluster.mnt(2).resolve("missing"));
     assertThat(missing.exit()).isEqualTo(1);
     assertThat(missing.err()).contains("missing").doesNotContain("Exception");
   }

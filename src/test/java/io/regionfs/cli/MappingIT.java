@@ -102,7 +102,7 @@ class MappingIT extends SharedCluster {
     assertThat(line(writer)).isEqualTo("stored");
     // So that touching it is a fault.
     Path file = cluster.mnt(2).resolve(name);
-    cluster.shell.regionfs("refresh", file).succeeded();
+    cluster.regionfs("refresh", file).succeeded();
     tell(writer, "change");
     assertThat(line(writer)).isEqualTo("changed");
     cluster.cluster("kill", 1).succeeded();

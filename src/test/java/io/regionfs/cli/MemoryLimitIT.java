@@ -8,49 +8,30 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
 
 /**
  * Programs whose files and mappings are larger than the memory they get. With nopassthrough: else
  * the pages of a file at home are those of the lent memory, and count as the program's own.
  */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-class MemoryLimitIT {
+class MemoryLimitIT extends SharedCluster {
   private static final long LIMIT = 32 << 20;
   private static final int LARGE = 64 << 20;
-
-  private MappedPlaces places;
 
   /** What the last command with little memory had of it. */
   private long mostBytes;
 
-  @SuppressWarnings("NullAway.Init") // set before the first test
-  MemoryLimitIT() {}
-
-  @BeforeAll
-  void up() throws Exception {
-    places = new MappedPlaces("-o", "nopassthrough");
-  }
-
-  @AfterAll
-  @SuppressWarnings("NullAway") // null if the hosts could not be made or the tests are skipped
-  void down() throws Exception {
-    if (places != null) {
-      places.close();
-    }
+  MemoryLimitIT() {
+    super(2, 1, "-o", "nopassthrough");
   }
 
   /** Runs a command with little memory, on tmpfs with all: there the file itself would count. */
   private String limited(Path directory, Object... command) throws Exception {
-    Shell shell = places.cluster.shell;
-    if (!directory.startsWith(places.cluster.directory)) {
-      return shell.run(command).succeeded().out();
+    if (!directory.startsWith(cluster.directory)) {
+      return cluster.shell.run(command).succeeded().out();
     }
     try (MemoryLimit limit = new MemoryLimit(LIMIT)) {
-      String out = shell.run(limit.with(command)).succeeded().out();
+      String out = cluster.shell.run(limit.with(command)).succeeded().out();
       mostBytes = limit.mostBytes();
       return out;
     }
@@ -75,14 +56,14 @@ class MemoryLimitIT {
             print(h.hexdigest())
             m.flush()
         """;
-    places.compare(
+    MappedPlaces.compare(
+        cluster,
         "large",
         List.of("file"),
         (here, there) -> {
           Path file = here.resolve("file");
           String mapped = limited(here, "python3", "-c", program, file, LARGE);
-          String read =
-              places.cluster.shell.run("sha256sum", there.resolve("file")).succeeded().out();
+          String read = cluster.shell.run("sha256sum", there.resolve("file")).succeeded().out();
           assertThat(read).startsWith(mapped.strip());
           if (!here.equals(there)) {
             assertThat(mostBytes).as("memory used under the limit").isGreaterThan(LIMIT / 2);
@@ -93,7 +74,8 @@ class MemoryLimitIT {
 
   @Test
   void sortUsesFilesLargerThanMemory() throws Exception {
-    places.compare(
+    MappedPlaces.compare(
+        cluster,
         "sort",
         List.of("input", "output"),
         (here, there) -> {
@@ -116,8 +98,7 @@ class MemoryLimitIT {
           limited(here, sort);
           assertThat(temporary).isEmptyDirectory();
           String sum =
-              places
-                  .cluster
+              cluster
                   .shell
                   .run("sh", "-c", "sha256sum <\"$0\"", there.resolve("output"))
                   .succeeded()

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.regionfs.admin.Json;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -20,9 +19,9 @@ class MessagesIT {
   /** Nobody listens there. */
   private static final String SILENT = "127.0.0.1:17998";
 
-  private final MountFixture mounts = new MountFixture();
+  private final ClusterFixture mounts = new ClusterFixture();
 
-  MessagesIT() throws IOException {}
+  MessagesIT() throws Exception {}
 
   @AfterEach
   void nothingIsLeft() throws Exception {
@@ -48,17 +47,11 @@ class MessagesIT {
   void aMountThatIsRefusedLeavesNothing() throws Exception {
     Path mnt = mounts.newMountPoint("a");
     Path state = mounts.directory.resolve("state");
-    Shell.Result refused =
-        mounts.shell.regionfs("mount", mnt, "--memory=999T", "--state-dir", state);
+    Shell.Result refused = mounts.regionfs("mount", mnt, "--memory=999T", "--state-dir", state);
     assertThat(refused.exit()).isEqualTo(1);
     assertThat(refused.err()).contains("does not fit", "give").hasLineCount(1);
     assertThat(state.resolve("metadata")).doesNotExist();
-    assertThat(
-            mounts
-                .shell
-                .regionfs("umount", "--discard", mnt, "--state-dir", state)
-                .succeeded()
-                .out())
+    assertThat(mounts.regionfs("umount", "--discard", mnt, "--state-dir", state).succeeded().out())
         .contains("nothing was kept");
   }
 
@@ -70,8 +63,8 @@ class MessagesIT {
     mounts.mount(mnt).succeeded();
     mounts.join(other, mnt);
     Files.writeString(other.resolve("x"), "x");
-    mounts.shell.regionfs("umount", other).succeeded();
-    assertThat(mounts.shell.regionfs("region", mnt.resolve("x")).succeeded().out())
+    mounts.regionfs("umount", other).succeeded();
+    assertThat(mounts.regionfs("region", mnt.resolve("x")).succeeded().out())
         .contains("(down)", "not known, as its home is down")
         .doesNotContain("null");
     mounts.discardKept(other).succeeded();
@@ -84,12 +77,12 @@ class MessagesIT {
     Path other = mounts.newMountPoint("b");
     mounts.mount(one).succeeded();
     mounts.mount(other).succeeded();
-    assertThat(mounts.shell.regionfs("status").succeeded().out().lines())
+    assertThat(mounts.regionfs("status").succeeded().out().lines())
         .hasSize(2)
         .anyMatch(line -> line.startsWith(one + " ") && line.endsWith("status " + one))
         .anyMatch(line -> line.startsWith(other + " "));
     Object listed =
-        Json.parseObject(mounts.shell.regionfs("status", "--json").succeeded().out().strip())
+        Json.parseObject(mounts.regionfs("status", "--json").succeeded().out().strip())
             .get("mounts");
     assertThat((List<?>) listed)
         .extracting(mount -> ((Map<?, ?>) mount).get("mountPoint"))
@@ -104,7 +97,7 @@ class MessagesIT {
     mounts.mount(mnt).succeeded();
     Files.writeString(mnt.resolve("x"), "x");
     RunningMounts.Entry node = mounts.node(mnt);
-    String kept = mounts.shell.regionfs("umount", mnt).succeeded().out().strip();
+    String kept = mounts.regionfs("umount", mnt).succeeded().out().strip();
     String command = kept.substring(kept.lastIndexOf(": ") + 2);
     assertThat(mounts.shell.run("sh", "-c", command).succeeded().out()).contains("freed");
     mounts.assertGone(node);
@@ -118,7 +111,7 @@ class MessagesIT {
     mounts.mount(mnt).succeeded();
     mounts.join(other, mnt);
     Files.writeString(mnt.resolve("x"), "x");
-    assertThat(mounts.shell.regionfs("umount", mnt).succeeded().err())
+    assertThat(mounts.regionfs("umount", mnt).succeeded().err())
         .contains("other hosts (b) use the metadata service of this mount", "1 file has");
     RunningMounts.Entry left = mounts.node(other);
     mounts.discard(other).succeeded();
@@ -128,7 +121,7 @@ class MessagesIT {
 
   @Test
   void nothingIsSaidOfAServiceThatDoesNotAnswer() throws Exception {
-    Shell.Result status = mounts.shell.regionfs("meta", "status", "--meta", SILENT);
+    Shell.Result status = mounts.regionfs("meta", "status", "--meta", SILENT);
     assertThat(status.exit()).isEqualTo(1);
     assertThat(status.out()).contains("not known", "does not answer").doesNotContain("not founded");
   }
@@ -161,8 +154,7 @@ class MessagesIT {
     Path state = Files.createDirectory(mounts.directory.resolve("state"));
     Path file = state.resolve("replica.properties");
     Files.writeString(file, "cluster=811b1n?9wolh?-45d1\nid=1\nvoters=1\\=" + SILENT + "\n");
-    Shell.Result refused =
-        mounts.shell.regionfs("meta", "-f", "--listen", SILENT, "--state-dir", state);
+    Shell.Result refused = mounts.regionfs("meta", "-f", "--listen", SILENT, "--state-dir", state);
     assertThat(refused.exit()).isEqualTo(1);
     assertThat(refused.err().lines().reduce((first, last) -> last).orElse(""))
         .contains(file + " is damaged: restore it")

@@ -1,14 +1,11 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.Json;
-import io.regionfs.client.Addresses;
-import io.regionfs.posix.LibC;
-import io.regionfs.testing.TimedOut;
+import io.regionfs.testing.Polling;
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -16,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -28,8 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class MetaIT {
   private static final int FIRST_PORT = 17_600;
-  private static final int PORTS_TRIED = 400;
-  private static final int SIGKILL = 9;
 
   private final Shell shell = new Shell(Map.of());
   private final Map<Integer, Integer> ports = new HashMap<>();
@@ -40,10 +36,7 @@ class MetaIT {
   void choosePorts() throws Exception {
     int port = FIRST_PORT;
     for (int id = 1; id <= 4; id++) {
-      while (!Addresses.pairIsFree(InetAddress.getByName(FabricUnderTest.address()), port)) {
-        port += 2;
-        assertThat(port).as("free ports").isLessThan(FIRST_PORT + PORTS_TRIED);
-      }
+      port = ClusterFixture.freePort(port);
       ports.put(id, port);
       port += 2;
     }
@@ -80,24 +73,15 @@ class MetaIT {
     return shell.regionfs(words.toArray());
   }
 
-  private void kill(int id) throws IOException, InterruptedException {
-    Path lock = state(id).resolve("lock");
-    if (!Files.exists(lock)) {
-      return;
-    }
-    int pid = Integer.parseInt(Files.readString(lock).strip());
-    Path process = Path.of("/proc", Integer.toString(pid), "cmdline");
-    if (Files.exists(process) && Files.readString(process).contains(state(id).toString())) {
-      LibC.INSTANCE.kill(pid, SIGKILL);
-      Shell.await("the killed replica is gone", () -> !Files.exists(process));
-    }
+  private void kill(int id) throws IOException {
+    ClusterFixture.killReplica(state(id));
   }
 
   private Shell.Result meta(String command, Object... more) throws Exception {
     List<Object> words = new ArrayList<>(List.of("meta", command));
     words.addAll(List.of(more));
     words.addAll(List.of("--meta", address(1) + "," + address(2), FabricUnderTest.option()));
-    return shell.regionfs(words.toArray());
+    return shell.regionfsInThisJvm(words.toArray());
   }
 
   private Map<?, ?> status() throws Exception {
@@ -105,37 +89,26 @@ class MetaIT {
   }
 
   /** Busy machines may take longer to answer than the command waits. */
-  private Shell.Result answeredStatus() throws Exception {
-    long end = System.nanoTime() + Shell.PATIENCE.toNanos();
-    Shell.Result status = meta("status");
-    while (status.exit() != 0 && System.nanoTime() - end < 0) {
-      status = meta("status");
-    }
-    return status.succeeded();
+  private void awaitStatus(String... words) {
+    Polling.awaitPassed(() -> assertThat(meta("status").succeeded().out()).contains(words));
   }
 
-  private long awaitLeader() throws Exception {
-    long end = System.nanoTime() + Shell.PATIENCE.toNanos();
-    while (System.nanoTime() - end < 0) {
-      if (status().get("leader") instanceof Long leader && leader != 0) {
-        return leader;
-      }
-    }
-    throw new TimedOut("no leader: " + status());
+  private long awaitLeader() {
+    AtomicLong leader = new AtomicLong();
+    await(
+        "a leader",
+        () -> {
+          leader.set(status().get("leader") instanceof Long id ? id : 0);
+          return leader.get() != 0;
+        });
+    return leader.get();
   }
 
   /** Its disk is known from then on. */
   private void awaitRegistered(int id) throws Exception {
     Path log = state(id).resolve(BackgroundProcess.LOG_FILE);
-    Shell.await(
-        "replica " + id + " is registered",
-        () -> {
-          try {
-            return Files.readString(log).contains("is registered");
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
-          }
-        });
+    await(
+        "replica " + id + " is registered", () -> Files.readString(log).contains("is registered"));
   }
 
   @Test
@@ -143,7 +116,7 @@ class MetaIT {
     String peers = peers(1, 2, 3);
     assertThat(start(3, peers).succeeded().out()).contains("waits for replica 1", "meta status");
     assertThat(start(1, peers).succeeded().out()).contains("waits for replica 2");
-    assertThat(answeredStatus().out()).contains("not founded", "waiting");
+    awaitStatus("not founded", "waiting");
     start(2, peers).succeeded();
     awaitLeader();
     for (int id = 1; id <= 3; id++) {

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.testing.Rounds;
@@ -54,11 +55,7 @@ class MoveIT extends SharedCluster {
   }
 
   private Shell.Result move(Object... arguments) throws IOException, InterruptedException {
-    Object[] words = new Object[arguments.length + 2];
-    words[0] = Shell.REGIONFS;
-    words[1] = "move";
-    System.arraycopy(arguments, 0, words, 2, arguments.length);
-    return cluster.exec(1, words);
+    return cluster.regionfs(Shell.words(arguments, "move"));
   }
 
   private String hostOf(Path file) throws IOException, InterruptedException {
@@ -131,7 +128,7 @@ class MoveIT extends SharedCluster {
     for (int i = 0; i < 300; i++) {
       Files.writeString(directory.resolve("file" + i), "content " + i);
     }
-    Shell.Result drained = cluster.exec(1, Shell.REGIONFS, "drain", name(2), cluster.mnt(1));
+    Shell.Result drained = cluster.regionfs("drain", name(2), cluster.mnt(1));
     assertThat(drained.succeeded().out()).contains("have left " + name(2));
     assertThat(JsonFields.map(cluster.status(2), "regions").get("own")).isEqualTo(0L);
     Files.writeString(directory.resolve("new"), "new");
@@ -139,7 +136,7 @@ class MoveIT extends SharedCluster {
     for (int i = 0; i < 300; i++) {
       assertThat(directory.resolve("file" + i)).hasContent("content " + i);
     }
-    cluster.exec(1, Shell.REGIONFS, "drain", "--undo", name(2), cluster.mnt(1)).succeeded();
+    cluster.regionfs("drain", "--undo", name(2), cluster.mnt(1)).succeeded();
   }
 
   @Test
@@ -152,9 +149,9 @@ class MoveIT extends SharedCluster {
             "-c",
             "for i in $(seq 60); do head -c 1M /dev/zero > " + directory + "/$i; done")
         .succeeded();
-    Shell.await("the service knows the load", () -> used(1) > 60 << 20);
-    cluster.exec(1, Shell.REGIONFS, "balance", cluster.mnt(1)).succeeded();
-    Shell.await("the load is spread", () -> used(1) < 40 << 20 && used(2) > 10 << 20);
+    await("the service knows the load", () -> used(1) > 60 << 20);
+    cluster.regionfs("balance", cluster.mnt(1)).succeeded();
+    await("the load is spread", () -> used(1) < 40 << 20 && used(2) > 10 << 20);
     cluster.exec(1, "rm", "-r", directory).succeeded();
   }
 

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Timeout;
  * and both hosts have to see the same names, links, modes and texts.
  */
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class NamesModelIT extends SharedCluster {
+class NamesModelIT extends CommonCluster {
   private static final int STEPS =
       Integer.getInteger("regionfs.names.steps", Rounds.of(200, 2_000));
   private static final int STEPS_BETWEEN_WALKS = 25;

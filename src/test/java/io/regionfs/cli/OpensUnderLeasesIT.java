@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.ByteBuffer;
@@ -41,9 +42,9 @@ class OpensUnderLeasesIT extends SharedCluster {
       assertThat(open.size()).isEqualTo(8 << 20);
       assertThat(open.read(ByteBuffer.allocate(4096), 4 << 20)).isEqualTo(4096);
       open.lock(0, 1, true).release();
-      Shell.await("the memory is counted", () -> usedBytes() >= used + (8 << 20));
+      await("the memory is counted", () -> usedBytes() >= used + (8 << 20));
     }
-    Shell.await("the memory is free", () -> usedBytes() < used + (1 << 20));
+    await("the memory is free", () -> usedBytes() < used + (1 << 20));
   }
 
   private long usedBytes() {

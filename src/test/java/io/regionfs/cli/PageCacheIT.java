@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -37,7 +38,7 @@ class PageCacheIT extends SharedCluster {
   void anUnchangedFileIsReadAndMappedAgainWithoutAReadOrATransfer() throws Exception {
     run("read_again");
     assertThat(cluster.counter(2, "pageCache", "hits")).isPositive();
-    assertThat(cluster.shell.regionfs("status", cluster.mnt(2)).out())
+    assertThat(cluster.regionfs("status", cluster.mnt(2)).out())
         .containsPattern("page cache: +[1-9]\\d* hits");
   }
 
@@ -93,7 +94,7 @@ class PageCacheIT extends SharedCluster {
       onlyWriter.write(1);
       cluster.cluster("power-off", 1).succeeded();
       cluster.cluster("start", 1).succeeded();
-      Shell.await("reads fail", () -> !isReadable(file));
+      await("reads fail", () -> !isReadable(file));
       // The service has never heard a size, and this host has a lease.
       for (int i = 0; i < 5; i++) {
         assertThat(cluster.shell.run("cat", appended).err()).contains("Input/output error");

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -74,7 +75,7 @@ class PlacementIT extends SharedCluster {
     assertThat(home(file)).isEqualTo(other).isNotEqualTo(home(full));
     assertThat(Files.readAllBytes(cluster.mnt(2).resolve("new"))).isEqualTo(bytes);
     Files.delete(full);
-    Shell.await("the memory is free", () -> used(1) < 100L * MIB);
+    await("the memory is free", () -> used(1) < 100L * MIB);
     assertThat(home(write(cluster.mnt(1).resolve("newer")))).isNotEqualTo(other);
     Files.delete(file);
   }

@@ -3,7 +3,6 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
@@ -15,7 +14,7 @@ import org.junit.jupiter.api.Timeout;
  * from another host, passed through and not; tmpfs is what it is compared with.
  */
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class PrivilegesIT extends SharedCluster {
+class PrivilegesIT extends CommonCluster {
   private static final String NOBODY = "setpriv --reuid 65534 --regid 65534 --clear-groups ";
 
   /** Ways to change a file f that anybody may write. */
@@ -37,15 +36,6 @@ class PrivilegesIT extends SharedCluster {
     assumeThat(bash("/", "command -v setcap && command -v getcap").exit())
         .as("the package libcap2-bin is there")
         .isZero();
-    // The directories above the mounts are root's; users must pass.
-    for (Path one :
-        List.of(
-            cluster.directory.getParent(),
-            cluster.directory,
-            cluster.mnt(1).resolve(".."),
-            cluster.mnt(2).resolve(".."))) {
-      cluster.shell.run("chmod", "755", one).succeeded();
-    }
     cluster.shell.run("chmod", "777", cluster.mnt(1)).succeeded();
   }
 

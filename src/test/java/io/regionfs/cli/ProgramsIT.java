@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
  * other host has left, and says what it says on tmpfs.
  */
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class ProgramsIT extends SharedCluster {
+class ProgramsIT extends CommonCluster {
   private static final String ENVIRONMENT =
       """
       export LC_ALL=C HOME=/nonexistent GIT_CONFIG_COUNT=1

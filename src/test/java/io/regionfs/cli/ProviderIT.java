@@ -44,7 +44,7 @@ class ProviderIT
         AttributesContract,
         WatchContract,
         ProgramsContract {
-  private static MountFixture mounts;
+  private static ClusterFixture mounts;
   private static Path mount;
   private static FileSystem cluster;
 
@@ -52,7 +52,7 @@ class ProviderIT
 
   @BeforeAll
   static void join() throws Exception {
-    mounts = new MountFixture();
+    mounts = new ClusterFixture();
     mount = mounts.newMountPoint("host");
     mounts.mount(mount).succeeded();
     Object service = JsonFields.map(mounts.status(mount), "node").get("rpcAddress");
@@ -61,9 +61,9 @@ class ProviderIT
 
   @AfterAll
   static void leave() throws Exception {
-    try (MountFixture all = mounts) {
+    try (ClusterFixture all = mounts) {
       cluster.close();
-      mounts.discard(mount).succeeded();
+      mounts.end(mount);
     }
   }
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 
 /** A Maven project elsewhere uses the library, as docs/library.md says. */
-class PublishedLibraryIT extends SharedCluster {
+class PublishedLibraryIT extends CommonCluster {
   private static final Path LIBRARY = Shell.TOP.resolve("target/library");
 
   private static final String PROJECT =

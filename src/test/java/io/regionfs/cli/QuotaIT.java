@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -14,7 +15,6 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -27,17 +27,12 @@ class QuotaIT extends SharedCluster {
 
   private Path limited(String name, Object... limits) throws Exception {
     Path directory = Files.createDirectory(cluster.mnt(1).resolve(name));
-    Object[] command = {Shell.REGIONFS, "quota", "set", directory};
-    cluster.exec(1, Stream.concat(Stream.of(command), Stream.of(limits)).toArray()).succeeded();
+    cluster.regionfs(Shell.words(limits, "quota", "set", directory)).succeeded();
     return directory;
   }
 
   private long used(Path directory, String what) throws IOException, InterruptedException {
-    String json =
-        cluster
-            .exec(1, Shell.REGIONFS, "quota", "list", cluster.mnt(1), "--json")
-            .succeeded()
-            .out();
+    String json = cluster.regionfs("quota", "list", cluster.mnt(1), "--json").succeeded().out();
     Object list = Json.parseObject(json).get("quotas");
     List<?> quotas = list instanceof List<?> found ? found : List.of();
     return quotas.stream()
@@ -111,15 +106,7 @@ class QuotaIT extends SharedCluster {
     cluster.cluster("kill", 1).succeeded();
     assertThatThrownBy(out::close).isInstanceOf(IOException.class);
     cluster.cluster("start", 1).succeeded();
-    Shell.await("the use is what the file holds", () -> isRight(here));
+    await("the use is what the file holds", () -> used(here, "bytes") == held(2, "killed"));
     assertThat(held(1, "killed")).isGreaterThan(20 * MIB);
-  }
-
-  private boolean isRight(Path here) {
-    try {
-      return used(here, "bytes") == held(2, "killed");
-    } catch (IOException | InterruptedException e) {
-      throw new AssertionError(e);
-    }
   }
 }

@@ -26,7 +26,7 @@ class ReadOnlyHostIT {
               "cd " + home + " && seq 100000 > large && echo one > small && ln small hard")
           .succeeded();
       Path secret = directory.resolve("readers");
-      cluster.shell.regionfs("secret", "read-only", cluster.secret(), secret).succeeded();
+      cluster.regionfs("secret", "read-only", cluster.secret(), secret).succeeded();
       Path mnt = directory.resolve("mnt");
       Shell.Result forgotten = mount(cluster, secret, directory, mnt);
       assertThat(forgotten.exit()).isEqualTo(1);
@@ -62,11 +62,11 @@ class ReadOnlyHostIT {
             .asInstanceOf(InstanceOfAssertFactories.MAP)
             .containsEntry("readOnly", true)
             .containsEntry("capacityBytes", 0L);
-        Shell.Result quota = cluster.shell.regionfs("quota", "set", mnt, "--files", "1");
+        Shell.Result quota = cluster.regionfs("quota", "set", mnt, "--files", "1");
         assertThat(quota.exit()).isEqualTo(1);
         assertThat(quota.err()).contains("read-only host");
       } finally {
-        cluster.shell.regionfs("umount", mnt).succeeded();
+        cluster.regionfs("umount", mnt).succeeded();
       }
     }
   }
@@ -74,7 +74,6 @@ class ReadOnlyHostIT {
   private static Shell.Result mount(
       ClusterFixture cluster, Path secret, Path directory, Path mnt, Object... more)
       throws Exception {
-    Object[] command = new Object[10 + more.length];
     Object[] words = {
       Shell.REGIONFS,
       "mount",
@@ -87,8 +86,6 @@ class ReadOnlyHostIT {
       mnt,
       "--name=reader"
     };
-    System.arraycopy(words, 0, command, 0, words.length);
-    System.arraycopy(more, 0, command, words.length, more.length);
-    return cluster.exec(1, command);
+    return cluster.exec(1, Shell.words(more, words));
   }
 }

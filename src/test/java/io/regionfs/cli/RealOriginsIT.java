@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -49,7 +50,7 @@ class RealOriginsIT {
       mount -t nfs4 -o soft 127.0.0.1:/ origin
       """;
 
-  private MountFixture mounts;
+  private ClusterFixture mounts;
   private Path served;
   private Path origin;
   private Path mnt;
@@ -58,7 +59,7 @@ class RealOriginsIT {
   @BeforeEach
   void prepare() throws Exception {
     assumeThat(Processes.ownUser()).as("root, to act as other users").isZero();
-    mounts = new MountFixture();
+    mounts = new ClusterFixture();
     served = mounts.newMountPoint("served");
     origin = mounts.newMountPoint("origin");
     mnt = mounts.newMountPoint("mnt");
@@ -71,7 +72,7 @@ class RealOriginsIT {
       rclone.destroyForcibly().waitFor();
     }
     if (mounts != null) {
-      try (MountFixture all = mounts) {
+      try (ClusterFixture all = mounts) {
         if (MountTable.now().contains(mnt)) {
           all.end(mnt);
         }
@@ -112,14 +113,14 @@ class RealOriginsIT {
             option,
             served,
             origin);
-    Shell.await("rclone has mounted", () -> MountTable.now().contains(origin));
+    await("rclone has mounted", () -> MountTable.now().contains(origin));
     return rclone;
   }
 
   private Shell.Result add(Object... mountOptions) throws Exception {
     mounts.mount(mnt, mountOptions).succeeded();
     sh("chmod 755 mnt");
-    return mounts.shell.regionfs("cache", "add", origin, mnt.resolve("cache")).succeeded();
+    return mounts.regionfs("cache", "add", origin, mnt.resolve("cache")).succeeded();
   }
 
   private void replace(String name, char letter, int size) throws IOException {
@@ -192,7 +193,6 @@ class RealOriginsIT {
       assertThat(add().out()).contains("4 files");
       sh("mkdir v3; mount -t nfs -o vers=3,nolock,noacl,soft 127.0.0.1:$PWD/served v3");
       mounts
-          .shell
           .regionfs("cache", "add", mounts.directory.resolve("v3"), mnt.resolve("v3"))
           .succeeded();
 

@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,15 +45,13 @@ class RegionLeakIT extends SharedCluster {
     for (int i = 0; i < regions; i++) {
       cycle(i);
     }
-    Holdings after = Holdings.of(cluster, 1, 2);
-    long until = System.nanoTime() + Shell.PATIENCE.toNanos();
-    while (!isAsBefore(after, before) && System.nanoTime() - until < 0) {
-      cycle(0); // on a busy machine a connection may have been lost: it is made again
-      cycle(1);
-      Thread.sleep(500);
-      after = Holdings.of(cluster, 1, 2);
-    }
-    assertThat(isAsBefore(after, before)).as("%s as before: %s", after, before).isTrue();
+    Polling.awaitPassed(
+        () -> {
+          cycle(0); // on a busy machine a connection may have been lost: it is made again
+          cycle(1);
+          assertThat(Holdings.settled(cluster, 1, 2))
+              .matches(now -> isAsBefore(now, before), "as before: " + before);
+        });
     long[] resident = resident();
     System.out.printf(
         "%d regions: %s; the nodes' KiB %s, then %s%n",

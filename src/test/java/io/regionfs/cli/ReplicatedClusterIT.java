@@ -1,8 +1,8 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.testing.Polling;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.TimedOut;
 import java.io.BufferedReader;
@@ -20,7 +20,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -61,21 +60,13 @@ class ReplicatedClusterIT extends SharedCluster {
     await("the replicas agree", () -> verified().exit() == 0);
   }
 
-  private Shell.Result verified() {
-    try {
-      return cluster.cluster(
-          "exec", 1, "--", Shell.REGIONFS, "meta", "status", "--verify", "--meta", addresses());
-    } catch (IOException | InterruptedException e) {
-      throw new IllegalStateException(e);
-    }
+  private Shell.Result verified() throws Exception {
+    return cluster.cluster(
+        "exec", 1, "--", Shell.REGIONFS, "meta", "status", "--verify", "--meta", addresses());
   }
 
   private static String addresses() {
     return "10.78.0.250:7470,10.78.0.249:7470,10.78.0.248:7470";
-  }
-
-  private static void await(String what, BooleanSupplier condition) throws InterruptedException {
-    Polling.until(what, PATIENCE, Duration.ofMillis(50), condition);
   }
 
   private String leader() throws IOException, InterruptedException {
@@ -114,12 +105,8 @@ class ReplicatedClusterIT extends SharedCluster {
       await(
           "a new leader after " + fault,
           () -> {
-            try {
-              Shell.Result found = cluster.cluster("leader");
-              return found.exit() == 0 && !found.out().strip().equals(failed);
-            } catch (IOException | InterruptedException e) {
-              throw new IllegalStateException(e);
-            }
+            Shell.Result found = cluster.cluster("leader");
+            return found.exit() == 0 && !found.out().strip().equals(failed);
           });
     } finally {
       cluster.cluster(fault.end, failed).succeeded();

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.ControlClient;
@@ -22,13 +23,13 @@ import org.junit.jupiter.api.TestInstance;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @SuppressWarnings("NullAway.Init") // mount() sets the fields
 class ReportsIT {
-  private MountFixture mounts;
+  private ClusterFixture mounts;
   private Path one;
   private Path two;
 
   @BeforeAll
   void mount() throws Exception {
-    mounts = new MountFixture();
+    mounts = new ClusterFixture();
     one = mounts.newMountPoint("one");
     two = mounts.newMountPoint("two");
     Path secret = mounts.directory.resolve("secret");
@@ -54,7 +55,7 @@ class ReportsIT {
   }
 
   private String text(Object... arguments) throws Exception {
-    return mounts.shell.regionfs(arguments).succeeded().out();
+    return mounts.regionfs(arguments).succeeded().out();
   }
 
   private Map<String, ?> json(Object... arguments) throws Exception {
@@ -84,7 +85,7 @@ class ReportsIT {
         .run("setfattr", "-n", "user.regionfs.replicas", "-v", 2, one.resolve("d/f"))
         .succeeded();
     HostMessages.ActivityRequest now = new HostMessages.ActivityRequest(null, null);
-    Shell.await(
+    await(
         "the page and top see the copy",
         () ->
             mounts.node(one).control().ask(ControlCommand.ACTIVITY, now).hosts().stream()
@@ -100,16 +101,16 @@ class ReportsIT {
     var unused =
         node.ask(
             ControlCommand.QUOTA_SET, new QuotaMessages.SetLimits(null, 1L << 20, null, inode));
-    mounts.shell.regionfs("quota", "set", limited, "--bytes", "25%").succeeded();
+    mounts.regionfs("quota", "set", limited, "--bytes", "25%").succeeded();
     long lent = mounts.node(one).lentBytes() + mounts.node(two).lentBytes();
     assertThat(node.ask(ControlCommand.QUOTA_LIST).quotas().get(0).maxBytes()).isEqualTo(lent / 4);
   }
 
   @Test
   void commandsForReplicasUseTheSecretOfTheirMount() throws Exception {
-    assertThat(mounts.shell.regionfs("meta", "transfer", two).err())
+    assertThat(mounts.regionfs("meta", "transfer", two).err())
         .contains("replica 1 is the only one");
-    assertThat(mounts.shell.regionfs("meta", "release", "nobody", two).err())
+    assertThat(mounts.regionfs("meta", "release", "nobody", two).err())
         .contains("has the name nobody");
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -17,7 +18,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -27,10 +27,10 @@ import org.junit.jupiter.api.io.TempDir;
 class RestartIT {
   private static final int SIGTERM = 15;
 
-  private final MountFixture mounts = new MountFixture();
+  private final ClusterFixture mounts = new ClusterFixture();
   private final Path mnt = mounts.newMountPoint("mnt");
 
-  RestartIT() throws IOException {}
+  RestartIT() throws Exception {}
 
   @BeforeEach
   void theKernelResends() {
@@ -78,7 +78,6 @@ class RestartIT {
           .hasMessageContaining("cannot change");
 
       mounts
-          .shell
           .regionfs(
               "mount.regionfs",
               "regionfs",
@@ -92,7 +91,7 @@ class RestartIT {
     }
     assertThat(first.isRunning()).isFalse();
     assertThat(mounts.node(mnt).lentBytes()).isEqualTo(300L << 20);
-    MountFixture.kill(mounts.node(mnt));
+    ClusterFixture.kill(mounts.node(mnt));
     assertThatThrownBy(() -> Files.createFile(mnt.resolve("g"))).isInstanceOf(IOException.class);
     mounts.discard(mnt).succeeded();
   }
@@ -115,7 +114,7 @@ class RestartIT {
     Files.writeString(mnt.resolve("f"), "kept");
 
     Files.delete(java.resolve("lib/jspawnhelper"));
-    mounts.shell.regionfs("restart", mnt).succeeded();
+    mounts.regionfs("restart", mnt).succeeded();
 
     assertThat(mounts.node(mnt).pid()).isNotEqualTo(first);
     assertThat(mnt.resolve("f")).hasContent("kept");
@@ -127,20 +126,17 @@ class RestartIT {
   void aMountInTheForegroundEndsOnlyWithItsLastNode() throws Exception {
     Process command =
         mounts.shell.start(
-            Stream.concat(
-                    Stream.of(Shell.REGIONFS),
-                    Stream.of(mounts.mountCommand(mnt, "-f", "-o", "restart")))
-                .toArray());
-    Shell.await("mounted", () -> mounts.running.at(mnt).isPresent());
+            Shell.words(mounts.mountCommand(mnt, "-f", "-o", "restart"), Shell.REGIONFS));
+    await("mounted", () -> mounts.running.at(mnt).isPresent());
     RunningMounts.Entry first = mounts.node(mnt);
 
-    MountFixture.kill(first);
+    ClusterFixture.kill(first);
     Files.delete(Files.createFile(mnt.resolve("f")));
-    Shell.await("another node", () -> mounts.node(mnt).pid() != first.pid());
+    await("another node", () -> mounts.node(mnt).pid() != first.pid());
     RunningMounts.Entry second = mounts.node(mnt);
     LibC.INSTANCE.kill((int) command.pid(), SIGTERM);
 
-    Shell.await("the command has ended", () -> !command.isAlive());
+    await("the command has ended", () -> !command.isAlive());
     assertThat(command.exitValue()).isZero();
     mounts.assertGone(second);
   }
@@ -151,7 +147,7 @@ class RestartIT {
     RunningMounts.Entry node = mounts.node(mnt);
     Files.delete(MountRecords.file(node.memoryDirectory()));
 
-    MountFixture.kill(node);
+    ClusterFixture.kill(node);
 
     assertThatThrownBy(() -> Files.createFile(mnt.resolve("f"))).isInstanceOf(IOException.class);
     assertThatThrownBy(() -> StatusCommand.at(mounts.running, mnt))

@@ -41,7 +41,7 @@ class SaveIT {
         "cd \"$1\"; for f in 1 2; do head -c 9M /dev/urandom > $f; done; tar -cf a.tar 1 2";
     try (ClusterFixture cluster = ClusterFixture.withMemory(2, "16M")) {
       cluster.shell.run("sh", "-ec", make, "sh", directory).succeeded();
-      cluster.shell.regionfs("load", directory.resolve("a.tar"), cluster.mnt(1)).succeeded();
+      cluster.regionfs("load", directory.resolve("a.tar"), cluster.mnt(1)).succeeded();
       for (String name : List.of("1", "2")) {
         assertThat(Files.mismatch(cluster.mnt(2).resolve(name), directory.resolve(name)))
             .isEqualTo(-1);
@@ -65,9 +65,9 @@ class SaveIT {
       cluster.shell.run("sh", "-ec", PLACE, "sh", one.resolve("placed")).succeeded();
       placed = placements(cluster, one);
       before = SampleTree.describe(cluster.mnt(2).resolve("tree"));
-      Shell.Result saved = cluster.shell.regionfs("save", cluster.mnt(2), archive).succeeded();
+      Shell.Result saved = cluster.regionfs("save", cluster.mnt(2), archive).succeeded();
       assertThat(saved.out()).contains("Saved", "files");
-      Shell.Result again = cluster.shell.regionfs("save", one, archive);
+      Shell.Result again = cluster.regionfs("save", one, archive);
       assertThat(again.exit()).isEqualTo(1);
       assertThat(again.err()).contains("is there already");
 
@@ -75,7 +75,7 @@ class SaveIT {
       Files.writeString(one.resolve("kept"), "x");
       cluster.cluster("kill", 2).succeeded();
       Path rest = directory.resolve("rest.tar");
-      Shell.Result partly = cluster.shell.regionfs("save", "--json", one, rest);
+      Shell.Result partly = cluster.regionfs("save", "--json", one, rest);
       assertThat(partly.exit()).isEqualTo(1);
       assertThat(partly.err()).contains("lost: it is missing").doesNotContain("kept: ");
       assertThat(cluster.shell.run("tar", "-tf", rest).succeeded().out())
@@ -84,7 +84,7 @@ class SaveIT {
     }
     try (ClusterFixture cluster = new ClusterFixture(2)) {
       Path two = cluster.mnt(2);
-      assertThat(cluster.shell.regionfs("load", archive, two).succeeded().err())
+      assertThat(cluster.regionfs("load", archive, two).succeeded().err())
           .doesNotContain("not striped");
       assertThat(SampleTree.describe(cluster.mnt(1).resolve("tree"))).isEqualTo(before);
       assertThat(
@@ -104,7 +104,7 @@ class SaveIT {
             .startsWith("2");
       }
       assertThat(placements(cluster, two)).isEqualTo(placed).contains("2x16384K");
-      Shell.Result again = cluster.shell.regionfs("load", archive, two);
+      Shell.Result again = cluster.regionfs("load", archive, two);
       assertThat(again.exit()).isEqualTo(1);
       assertThat(again.err()).contains("nothing was loaded", "--overwrite");
     }

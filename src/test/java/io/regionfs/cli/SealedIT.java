@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -45,7 +46,7 @@ class SealedIT extends SharedCluster {
   }
 
   private Shell.Result regionfs(Object... arguments) throws Exception {
-    return cluster.shell.regionfs(arguments);
+    return cluster.regionfs(arguments);
   }
 
   private Shell.Result bash(String script, Path path) throws Exception {
@@ -124,7 +125,7 @@ class SealedIT extends SharedCluster {
 
   private void awaitUsed(long bytes) throws InterruptedException {
     File mount = cluster.mnt(1).toFile();
-    Shell.await(
+    await(
         "df to show " + bytes + " bytes as used",
         () -> mount.getTotalSpace() - mount.getFreeSpace() == bytes);
   }

@@ -26,7 +26,7 @@ class SecretIT {
       assertThat(JsonFields.map(cluster.status(1), "node").get("openToAll")).isEqualTo(false);
 
       Path other = directory.resolve("other");
-      cluster.shell.regionfs("secret", "new", other).succeeded();
+      cluster.regionfs("secret", "new", other).succeeded();
       isRefused(status(cluster, "env", "-u", VARIABLE), "give --secret-file");
       isRefused(status(cluster, "env", VARIABLE + "=" + other), "compare the secret files");
       isRefused(mount(cluster, other, directory), "compare the secret files");
@@ -49,11 +49,8 @@ class SecretIT {
 
   private static Shell.Result status(ClusterFixture cluster, Object... environment)
       throws IOException, InterruptedException {
-    Object[] command = new Object[environment.length + 5];
-    System.arraycopy(environment, 0, command, 0, environment.length);
-    Object[] words = {Shell.REGIONFS, "meta", "status", "--meta", ClusterFixture.METADATA};
-    System.arraycopy(words, 0, command, environment.length, words.length);
-    return cluster.exec(1, command);
+    Object[] status = {Shell.REGIONFS, "meta", "status", "--meta", ClusterFixture.METADATA};
+    return cluster.exec(1, Shell.words(status, environment));
   }
 
   private static Shell.Result mount(ClusterFixture cluster, Path secret, Path directory)

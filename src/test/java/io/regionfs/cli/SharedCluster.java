@@ -41,7 +41,11 @@ abstract class SharedCluster {
   @SuppressWarnings("NullAway") // null if the hosts could not be made or the tests are skipped
   final void down() throws Exception {
     if (cluster != null) {
-      cluster.close();
+      end();
     }
+  }
+
+  void end() throws Exception {
+    cluster.close();
   }
 }

@@ -69,7 +69,7 @@ class SharedMappingsIT extends SharedCluster {
   @Test
   void aFileOfACacheIsMappedOnBothHosts(@TempDir Path origin) throws Exception {
     Files.writeString(origin.resolve("cached_origin"), "0123456789".repeat(30_000));
-    cluster.shell.regionfs("cache", "add", origin, cluster.mnt(1).resolve("cache")).succeeded();
+    cluster.regionfs("cache", "add", origin, cluster.mnt(1).resolve("cache")).succeeded();
     cluster
         .shell
         .run("python3", PROGRAM, "cached_origin", cluster.mnt(2), cluster.mnt(1), "cache")

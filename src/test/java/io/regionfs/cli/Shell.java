@@ -2,10 +2,13 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.posix.Processes;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.TimedOut;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -15,13 +18,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
+import picocli.CommandLine;
 
 /** Runs commands as a user would, with a deadline that only a hang can miss. */
 final class Shell {
-  static final Duration PATIENCE = patience(Duration.ofMinutes(2));
+  static final Duration PATIENCE = Polling.PATIENCE;
 
   /** The repository: Maven runs the tests in it. */
   static final Path TOP = Path.of("").toAbsolutePath();
@@ -43,14 +49,6 @@ final class Shell {
           .findFirst()
           .orElseThrow();
     }
-  }
-
-  /**
-   * How long to wait on this machine for what takes so long on others: the system property
-   * regionfs.test.patience is how many times as long.
-   */
-  static Duration patience(Duration elsewhere) {
-    return elsewhere.multipliedBy(Integer.getInteger("regionfs.test.patience", 1));
   }
 
   Shell(Map<String, String> environment) {
@@ -102,31 +100,54 @@ final class Shell {
   }
 
   private static CompletableFuture<String> read(InputStream stream) {
-    return CompletableFuture.supplyAsync(
+    return inThread(
         () -> {
           try {
             return new String(stream.readAllBytes(), StandardCharsets.UTF_8);
           } catch (IOException e) {
             throw new UncheckedIOException(e);
           }
-        },
+        });
+  }
+
+  private static <T> CompletableFuture<T> inThread(Supplier<T> work) {
+    return CompletableFuture.supplyAsync(
+        work,
         task -> {
-          Thread thread = new Thread(task, "command-output");
+          Thread thread = new Thread(task, "command");
           thread.setDaemon(true);
           thread.start();
         });
   }
 
   Result regionfs(Object... arguments) throws IOException, InterruptedException {
-    Object[] command = new Object[arguments.length + 1];
-    command[0] = REGIONFS;
-    System.arraycopy(arguments, 0, command, 1, arguments.length);
-    return run(command);
+    return run(words(arguments, REGIONFS));
   }
 
-  /** Polls until it holds. */
-  static void await(String what, BooleanSupplier condition) throws InterruptedException {
-    Polling.until(what, PATIENCE, Duration.ofMillis(20), condition);
+  /** Saves the start of a JVM, but the command has this JVM's environment. */
+  Result regionfsInThisJvm(Object... arguments) throws IOException, InterruptedException {
+    if (Processes.isOutputTerminal()) { // the command would format its output for the terminal
+      return regionfs(arguments);
+    }
+    StringWriter out = new StringWriter();
+    StringWriter err = new StringWriter();
+    String[] words = Stream.of(arguments).map(Object::toString).toArray(String[]::new);
+    CommandLine program =
+        Main.commandLine(words).setOut(new PrintWriter(out)).setErr(new PrintWriter(err));
+    CompletableFuture<Integer> exit = inThread(() -> Main.execute(program, words));
+    try {
+      return new Result(
+          exit.get(PATIENCE.toSeconds(), TimeUnit.SECONDS), out.toString(), err.toString());
+    } catch (TimeoutException e) {
+      throw new TimedOut("it hangs: " + List.of(words));
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  /** The arguments after the first words of a command. */
+  static Object[] words(Object[] arguments, Object... first) {
+    return Stream.concat(Stream.of(first), Stream.of(arguments)).toArray();
   }
 
   /** Waits until the programs have ended, each with exit code 0 and without a complaint. */

@@ -31,14 +31,14 @@ import org.junit.jupiter.api.Timeout;
 class SpreadFilesIT {
   private static final int SIZE = 3_000_000;
 
-  private static MountFixture mounts;
+  private static ClusterFixture mounts;
   private static Path one;
   private static Path two;
   private static FileSystem cluster;
 
   @BeforeAll
   static void join() throws Exception {
-    mounts = new MountFixture();
+    mounts = new ClusterFixture();
     one = mounts.newMountPoint("one");
     two = mounts.newMountPoint("two");
     mounts.mount(one).succeeded();
@@ -49,10 +49,10 @@ class SpreadFilesIT {
 
   @AfterAll
   static void leave() throws Exception {
-    try (MountFixture all = mounts) {
+    try (ClusterFixture all = mounts) {
       cluster.close();
-      mounts.discard(two).succeeded();
-      mounts.discard(one).succeeded();
+      mounts.end(two);
+      mounts.end(one);
     }
   }
 

@@ -6,10 +6,8 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.regionfs.posix.Processes;
 import io.regionfs.testing.Polling;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -67,22 +65,15 @@ final class SshHosts implements AutoCloseable {
 
   /** Waits until RegionFS has left nothing on any host. */
   void awaitNoTraces() throws InterruptedException {
-    Polling.untilPassed(
-        Shell.PATIENCE, Duration.ofMillis(20), () -> assertThat(traces()).isEmpty());
+    Polling.awaitPassed(() -> assertThat(traces()).isEmpty());
   }
 
   /** What RegionFS has left on any host. */
-  String traces() {
+  String traces() throws IOException, InterruptedException {
     List<String> found = new ArrayList<>();
-    try {
-      for (int i = 0; i <= count; i++) {
-        String host = i == 0 ? "login" : "gpu%02d".formatted(i);
-        on(host, TRACES).out().lines().forEach(line -> found.add(host + ": " + line));
-      }
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    } catch (InterruptedException e) {
-      throw new IllegalStateException(e);
+    for (int i = 0; i <= count; i++) {
+      String host = i == 0 ? "login" : "gpu%02d".formatted(i);
+      on(host, TRACES).out().lines().forEach(line -> found.add(host + ": " + line));
     }
     return String.join("\n", found);
   }

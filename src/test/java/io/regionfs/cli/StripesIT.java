@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
@@ -57,7 +58,7 @@ class StripesIT extends SharedCluster {
     Files.delete(large);
     for (int host = 1; host <= 3; host++) {
       int one = host;
-      Shell.await("host " + host + " frees its part", () -> used(one) < 4 << 20);
+      await("host " + host + " frees its part", () -> used(one) < 4 << 20);
     }
   }
 
@@ -91,7 +92,7 @@ class StripesIT extends SharedCluster {
     String sum = sumAt(1, "everywhere/file");
     String refusals = "";
     for (int host = 1; host <= 3; host++) {
-      refusals += cluster.exec(1, Shell.REGIONFS, "move", "--to", "host-" + host, file).err();
+      refusals += cluster.regionfs("move", "--to", "host-" + host, file).err();
     }
 
     assertThat(refusals).contains("has other stripes of the file");
@@ -105,9 +106,9 @@ class StripesIT extends SharedCluster {
     cluster.exec(1, "sh", "-c", "seq 1000000 > " + file).succeeded();
     String sum = sumAt(1, "drained/file");
     String home = String.valueOf(JsonFields.map(cluster.status(1), "node").get("name"));
-    cluster.exec(3, Shell.REGIONFS, "drain", home, cluster.mnt(3)).succeeded();
+    cluster.regionfs("drain", home, cluster.mnt(3)).succeeded();
     assertThat(used(1)).isZero();
     assertThat(sumAt(2, "drained/file")).isEqualTo(sum);
-    cluster.exec(3, Shell.REGIONFS, "drain", "--undo", home, cluster.mnt(3)).succeeded();
+    cluster.regionfs("drain", "--undo", home, cluster.mnt(3)).succeeded();
   }
 }

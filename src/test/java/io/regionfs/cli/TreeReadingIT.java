@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,9 +91,8 @@ class TreeReadingIT extends SharedCluster {
   /** Returns when the other host sees that all files have been read. */
   private void awaitAccessTimes(Path tree) throws Exception {
     String unread = "find . -type f -printf '%A@ %T@\\n' | awk '$1 <= $2'";
-    while (!cluster.exec(1, "env", "-C", tree, "sh", "-c", unread).succeeded().out().isEmpty()) {
-      TimeUnit.MILLISECONDS.sleep(100);
-    }
+    Polling.await(
+        () -> cluster.exec(1, "env", "-C", tree, "sh", "-c", unread).succeeded().out().isEmpty());
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -34,7 +35,7 @@ class UserCommandsIT {
       """;
 
   /** The checkout may be in a directory that only root can enter. */
-  private static Shell.Result asUser(MountFixture mounts, Object... arguments) throws Exception {
+  private static Shell.Result asUser(ClusterFixture mounts, Object... arguments) throws Exception {
     Object[] user = {
       "setpriv",
       "--reuid=1000",
@@ -59,7 +60,7 @@ class UserCommandsIT {
   @Test
   void aUserSeesWhatTheModesAllowAndChangesNothing() throws Exception {
     assumeThat(Processes.ownUser()).as("root, to act as another user").isZero();
-    try (MountFixture mounts = new MountFixture()) {
+    try (ClusterFixture mounts = new ClusterFixture()) {
       String install =
           "mkdir scripts lib && cp $0 scripts && cp $1 lib && chmod -R a+rX . && chmod 700 run";
       mounts
@@ -109,7 +110,7 @@ class UserCommandsIT {
     }
   }
 
-  private static void aCacheIsReadWithTheUsersRights(MountFixture mounts, Path mnt)
+  private static void aCacheIsReadWithTheUsersRights(ClusterFixture mounts, Path mnt)
       throws Exception {
     String tree =
         "mkdir -m 755 origin && cd origin && echo old | tee team closed changed && chmod 640 team"
@@ -137,7 +138,6 @@ class UserCommandsIT {
         .contains("mnt: 2 files");
     assertThat(
             mounts
-                .shell
                 .regionfs("seal", mnt.resolve("homes/secret-home"), mnt.resolve("homes/mine"))
                 .succeeded()
                 .out())
@@ -154,13 +154,13 @@ class UserCommandsIT {
     assertThat(cache).doesNotExist();
   }
 
-  private static void busyFilesAreFiltered(MountFixture mounts, Path mnt) throws Exception {
+  private static void busyFilesAreFiltered(ClusterFixture mounts, Path mnt) throws Exception {
     String writing =
         "while sleep 0.05; do for f in open/a closed/*/* homes/*/*; do echo x >$f; done; done";
     Process writer = mounts.shell.start("env", "-C", mnt, "sh", "-c", writing);
     try {
       HostMessages.ActivityRequest now = new HostMessages.ActivityRequest(null, null);
-      Shell.await(
+      await(
           "root sees all",
           () -> mounts.node(mnt).control().ask(ControlCommand.ACTIVITY, now).files().size() >= 4);
       assertThat(Json.write(mounts.node(mnt).control().ask(ControlCommand.ACTIVITY, now)))

@@ -62,7 +62,7 @@ class UsersIT {
   @Test
   void usersMayDoWhatTheyMayDoOnTmpfs() throws Exception {
     assumeThat(LibC.INSTANCE.getuid()).as("root, to act as other users").isZero();
-    try (MountFixture mounts = new MountFixture()) {
+    try (ClusterFixture mounts = new ClusterFixture()) {
       assumeThat(work(mounts, "/", "command -v setpriv setfacl setfattr perl unshare").exit())
           .as("setpriv, setfacl, setfattr, perl and unshare are there")
           .isZero();
@@ -70,16 +70,16 @@ class UsersIT {
       mounts.shell.run("chmod", "755", mounts.directory).succeeded();
       mounts.mount(mountPoint, "-o", "dirsync").succeeded();
       assertThat(work(mounts, mountPoint, WORK).out()).isEqualTo(onTmpfs(mounts));
-      mounts.discard(mountPoint).succeeded();
+      mounts.end(mountPoint);
     }
   }
 
-  private static Shell.Result work(MountFixture mounts, Object directory, String script)
+  private static Shell.Result work(ClusterFixture mounts, Object directory, String script)
       throws IOException, InterruptedException {
     return mounts.shell.run("bash", "-c", "cd " + directory + "\n" + script);
   }
 
-  private static String onTmpfs(MountFixture mounts) throws IOException, InterruptedException {
+  private static String onTmpfs(ClusterFixture mounts) throws IOException, InterruptedException {
     Path directory = Files.createTempDirectory(Path.of("/dev/shm"), "regionfs-users");
     try {
       mounts.shell.run("chmod", "755", directory).succeeded();

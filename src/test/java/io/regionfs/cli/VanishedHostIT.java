@@ -1,7 +1,10 @@
 package io.regionfs.cli;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -16,7 +19,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -32,7 +34,7 @@ class VanishedHostIT extends SharedCluster {
   private static final int BYTES = 1 << 20;
 
   /** A node's lease is 10 s; the rest is for a slow machine. */
-  private static final Duration IN_TIME = Shell.patience(Duration.ofSeconds(30));
+  private static final Duration IN_TIME = Polling.patience(Duration.ofSeconds(30));
 
   private final byte[] data = new byte[BYTES];
   private final ExecutorService threads = Executors.newCachedThreadPool();
@@ -63,25 +65,28 @@ class VanishedHostIT extends SharedCluster {
   }
 
   @Test
-  void aHomeThatIsCutOffFailsReadsAndWritesInTime() throws Exception {
-    home("cut", "heal");
+  void aHostThatIsCutOffFailsReadsAndWritesInTimeAndHoldsNothing() throws Exception {
+    vanish("cut", "heal");
   }
 
   @Test
-  void aHomeThatIsKilledFailsReadsAndWritesInTime() throws Exception {
-    home("kill", "start");
+  void aHostThatIsKilledFailsReadsAndWritesInTimeAndHoldsNothing() throws Exception {
+    vanish("kill", "start");
   }
 
-  /** Host 1 is the home; host 2 borrows. */
-  private void home(String begin, String end) throws Exception {
+  /** Host 1 vanishes. Each host is the home of a file that the other one uses. */
+  private void vanish(String begin, String end) throws Exception {
     workBothWays();
     Holdings before = Holdings.settled(cluster, 1, 2);
     Map<String, CompletableFuture<Long>> failing =
         Map.of(
             "read", start((file, bytes) -> file.read(bytes, 0)),
             "write", start((file, bytes) -> file.write(bytes, 0)));
+    assertThat(connectionsTo(2)).isPositive();
     long began = System.nanoTime();
     cluster.cluster(begin, 1).succeeded();
+    Polling.awaitPassed(
+        IN_TIME, () -> assertThat(connectionsTo(2)).as("connections of host 1").isZero());
     for (Map.Entry<String, CompletableFuture<Long>> one : failing.entrySet()) {
       long failed = one.getValue().get(Shell.PATIENCE.toSeconds(), TimeUnit.SECONDS);
       Duration after = Duration.ofNanos(failed - began);
@@ -97,7 +102,7 @@ class VanishedHostIT extends SharedCluster {
     AtomicInteger transfers = new AtomicInteger();
     CompletableFuture<Long> failing =
         CompletableFuture.supplyAsync(() -> untilFailure(transfer, transfers), threads);
-    Shell.await("transfers go on", () -> transfers.get() > 5);
+    await("transfers go on", () -> transfers.get() > 5);
     return failing;
   }
 
@@ -114,34 +119,6 @@ class VanishedHostIT extends SharedCluster {
     } catch (IOException e) {
       return System.nanoTime();
     }
-  }
-
-  @Test
-  void aBorrowerThatIsCutOffHoldsNothing() throws Exception {
-    borrower("cut", "heal");
-  }
-
-  @Test
-  void aBorrowerThatIsKilledHoldsNothing() throws Exception {
-    borrower("kill", "start");
-  }
-
-  /** Host 1 borrows from host 2. */
-  private void borrower(String begin, String end) throws Exception {
-    workBothWays();
-    Holdings before = Holdings.settled(cluster, 1, 2);
-    assertThat(connectionsTo(2)).isPositive();
-    long began = System.nanoTime();
-    cluster.cluster(begin, 1).succeeded();
-    long until = System.nanoTime() + IN_TIME.toNanos();
-    while (connectionsTo(2) > 0) {
-      assertThat(System.nanoTime() - until).as("the home keeps the connection").isNegative();
-      Thread.sleep(100);
-    }
-    Duration after = Duration.ofNanos(System.nanoTime() - began);
-    System.out.printf("%s: its connection is gone after %d ms%n", begin, after.toMillis());
-    cluster.cluster(end, 1).succeeded();
-    sameAs(before);
   }
 
   private long connectionsTo(int host) throws IOException, InterruptedException {
@@ -163,21 +140,13 @@ class VanishedHostIT extends SharedCluster {
   }
 
   /** Everything works again, and in the end the devices and host 2 hold what they held. */
-  private void sameAs(Holdings before) throws IOException, InterruptedException {
-    long until = System.nanoTime() + Shell.PATIENCE.toNanos();
-    @Nullable Throwable last = null;
-    do {
-      try {
-        workBothWays();
-        Holdings now = Holdings.settled(cluster, 1, 2);
-        assertThat(now).matches(it -> it.hasDevicesAsBefore(before), "devices as in " + before);
-        assertThat(now).matches(it -> it.isAsBefore(before, 2), "host 2 as in " + before);
-        return;
-      } catch (IOException | AssertionError e) {
-        last = e;
-        Thread.sleep(200);
-      }
-    } while (System.nanoTime() - until < 0);
-    throw new AssertionError("not as before", last);
+  private void sameAs(Holdings before) {
+    Polling.awaitPassed(
+        () -> {
+          assertThatCode(this::workBothWays).doesNotThrowAnyException();
+          assertThat(Holdings.settled(cluster, 1, 2))
+              .matches(now -> now.hasDevicesAsBefore(before), "devices as in " + before)
+              .matches(now -> now.isAsBefore(before, 2), "host 2 as in " + before);
+        });
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,7 +16,7 @@ import java.util.concurrent.TimeUnit;
  * @param <T> what a worker returns
  */
 abstract class Work<T> {
-  static final Duration PATIENCE = Shell.patience(Duration.ofSeconds(60));
+  static final Duration PATIENCE = Polling.patience(Duration.ofSeconds(60));
 
   final ClusterFixture cluster;
   private final ExecutorService threads;

@@ -85,6 +85,7 @@ class CutOffProgramTest implements Membership.Listener {
         lifetimes.add(
             "memory",
             LentMemory.open(
+                SystemEnvironment.ofProcess(),
                 new LentMemoryOptions(directory, BUDGET, BUDGET),
                 fabric,
                 listener.address(),

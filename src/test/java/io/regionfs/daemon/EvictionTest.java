@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.daemon.InProcessCluster.Host;
+import io.regionfs.data.Region;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.metaserver.ClockedService;
 import io.regionfs.model.Caller;
@@ -236,6 +237,20 @@ class EvictionTest {
   }
 
   @Test
+  void takingTheReserveEvictsFilesBeforeAWriterHasToWait() throws InterruptedException {
+    var unused = writeMany(beta, InodeId.ROOT, FILES_PER_HOST * 29 / 32);
+    List<ModelFile> old = writeMany(alpha, cache, FILES_PER_HOST / 4);
+    assertThat(old).allMatch(this::exists);
+
+    InodeId inode = new InodeId(Long.MAX_VALUE); // no file, so only the reserve can ask for room
+    try (Region region = alpha.core().lent().open(inode, alpha.id(), true)) {
+      region.allocate(FallocateMode.ALLOCATE, 0, alpha.core().lent().freeBytes() - 4096);
+
+      cluster.eventually(() -> assertThat(exists(old.get(0))).isFalse());
+    }
+  }
+
+  @Test
   void otherFilesDisplaceTheCacheAndAreNeverEvicted() {
     var unused = writeMany(alpha, cache, 2 * FILES_PER_HOST);
     ModelFile large = write(alpha, InodeId.ROOT, MEMORY_BYTES * 5 / 4);
@@ -279,9 +294,12 @@ class EvictionTest {
             assertThat(cluster.metadata().evictingDirectories())
                 .anyMatch(counts -> counts.getFiles() == old.size()));
 
-    var unused = writeMany(alpha, below, 4 * FILES_PER_HOST);
-
-    assertThat(old).noneMatch(this::exists);
+    // New files spill over to the other host until a renewal has said where the oldest are.
+    cluster.eventually(
+        () -> {
+          var unused = writeMany(alpha, below, 4 * FILES_PER_HOST);
+          assertThat(old).noneMatch(this::exists);
+        });
   }
 
   @Test

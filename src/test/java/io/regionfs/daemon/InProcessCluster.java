@@ -22,6 +22,7 @@ import io.regionfs.store.LentStatus;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.TimedOut;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
@@ -119,9 +120,8 @@ final class InProcessCluster implements AutoCloseable {
 
   /** Lets time pass until the assertions hold. */
   void eventually(Runnable assertions) throws InterruptedException {
-    Polling.untilPassed(
+    Polling.awaitPassed(
         DEADLINE,
-        PAUSE,
         () -> {
           try {
             assertions.run();
@@ -151,7 +151,11 @@ final class InProcessCluster implements AutoCloseable {
   ReplicaControl replicas() {
     RemoteRegions peers =
         new RemoteRegions(
-            metadata, transports.fabric(), transports.calls(), ReplicaControl.PATIENCE);
+            SystemEnvironment.ofProcess(),
+            metadata,
+            transports.fabric(),
+            transports.calls(),
+            ReplicaControl.PATIENCE);
     return new ReplicaControl(metadata, lifetimes.add("peers", peers));
   }
 
@@ -162,7 +166,7 @@ final class InProcessCluster implements AutoCloseable {
   }
 
   QuotaControl quotas() {
-    return new QuotaControl(metadata, transports.calls(), "/");
+    return new QuotaControl(transports.environment(), metadata, transports.calls(), "/");
   }
 
   /** As {@code regionfs move}. Returns why the bytes did not move, or an empty text. */
@@ -175,7 +179,8 @@ final class InProcessCluster implements AutoCloseable {
   List<MoveMessages.Report> reportsOfMove(InodeId file, Host from, Host to)
       throws InterruptedException {
     List<MoveMessages.Report> reports = new ArrayList<>();
-    MoveControl control = new MoveControl(metadata, transports.calls(), () -> 0);
+    MoveControl control =
+        new MoveControl(transports.environment(), metadata, transports.calls(), () -> false);
     long ticket = ThreadLocalRandom.current().nextLong();
     long begun = 0;
     while (true) {
@@ -228,7 +233,7 @@ final class InProcessCluster implements AutoCloseable {
       return id;
     }
 
-    private Node.Core core() {
+    NodeCore core() {
       return Objects.requireNonNull(node).core();
     }
 
@@ -250,7 +255,7 @@ final class InProcessCluster implements AutoCloseable {
 
     /** How many calls of a kind other hosts have made. */
     long calls(String kind) {
-      return core().calls().callCounts().getOrDefault(kind, 0L);
+      return core().home().calls().callCounts().getOrDefault(kind, 0L);
     }
 
     LentStatus memory() {
@@ -273,11 +278,11 @@ final class InProcessCluster implements AutoCloseable {
 
     /** Cuts the node off before it ends, so nobody hears what it has not sent yet. */
     void kill() throws InterruptedException {
-      Node.Core core = core();
+      NodeCore core = core();
       core.session().metadata().giveUpAfter(Duration.ZERO);
       core.lent().giveUpAfter(Duration.ZERO);
       core.session().transports().calls().close();
-      core.ports().close();
+      Objects.requireNonNull(node).ports().close();
       core.session().metadata().close();
       core.remote().close();
       // Closing a file with backups waits for this node's lease, which never comes back.
@@ -287,8 +292,8 @@ final class InProcessCluster implements AutoCloseable {
       for (closer.join(PAUSE.toMillis()); closer.isAlive(); closer.join(PAUSE.toMillis())) {
         StackTraceElement[] stack = closer.getStackTrace();
         // An interrupt would begin a change of a backup again, and with it the deadline.
-        boolean restarts = Arrays.toString(stack).contains("Uninterrupted");
-        if (!restarts && stack.length > 0 && stack[0].getMethodName().startsWith("sleep")) {
+        String frames = Arrays.toString(stack);
+        if (frames.contains("Environment.sleep") && !frames.contains("Uninterrupted")) {
           closer.interrupt();
         }
         if (System.nanoTime() - start > KILL_DEADLINE.toNanos()) {

@@ -10,6 +10,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.threads.SystemEnvironment;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
@@ -33,6 +34,7 @@ final class ClusterRegionsTest {
 
   private final ClusterRegions regions =
       new ClusterRegions(
+          SystemEnvironment.ofProcess(),
           fake(
               Regions.class,
               (proxy, method, arguments) -> {
@@ -86,7 +88,11 @@ final class ClusterRegionsTest {
               throw new FsException(Errno.ETIMEDOUT, "the service does not answer");
             });
     Region region =
-        new LayoutRegion(INODE, Layout.plain(HOME), refusing, new ClusterRegions(regions, away));
+        new LayoutRegion(
+            INODE,
+            Layout.plain(HOME),
+            refusing,
+            new ClusterRegions(SystemEnvironment.ofProcess(), regions, away));
 
     assertThatThrownBy(region::finalStat).hasMessageContaining("the service does not answer");
   }

@@ -14,7 +14,6 @@ import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -272,11 +271,7 @@ class CopiedRegionTest {
         }
         assertThat(seeks.seek(0, true)).isEqualTo(101);
         // A real fail-over comes seconds after the former home has noticed the end of its lease.
-        Polling.until(
-            "the new size",
-            Duration.ofSeconds(30),
-            Duration.ofMillis(10),
-            () -> asksSize.stat().size() == 101);
+        Polling.await("the new size", () -> asksSize.stat().size() == 101);
         assertThat(twos.read(readsEnd, 100, 1)).containsExactly(7);
       } finally {
         homes.setAlive(ONE, true);
@@ -294,9 +289,7 @@ class CopiedRegionTest {
           threads + 1,
           index -> {
             if (index == threads) {
-              while (next.get() < records / 2) {
-                Thread.sleep(1);
-              }
+              Polling.await(() -> next.get() >= records / 2);
               homes.kill(ONE);
               return;
             }
@@ -322,9 +315,8 @@ class CopiedRegionTest {
         bytes.write(region, 0, RegionBytes.pattern(3_000_000, 1));
         homes.kill(lost);
         bytes.write(region, 2_000_000, RegionBytes.pattern(3_000_000, 2));
-        while (!homes.attributes(INODE).layout().part(0).inSync().equals(List.of(other(lost)))) {
-          Thread.sleep(5);
-        }
+        Polling.await(
+            () -> homes.attributes(INODE).layout().part(0).inSync().equals(List.of(other(lost))));
         homes.assertCopiesAreEqual(INODE);
       }
     }

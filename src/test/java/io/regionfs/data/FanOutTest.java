@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.threads.SystemEnvironment;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
@@ -16,6 +17,10 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(60)
 class FanOutTest {
+  private static void fanOut(List<Runnable> works) {
+    FanOut.run(SystemEnvironment.ofProcess(), works);
+  }
+
   private static void await(CyclicBarrier barrier) {
     try {
       barrier.await();
@@ -33,7 +38,7 @@ class FanOutTest {
           await(all);
           done.incrementAndGet();
         };
-    FanOut.run(Collections.nCopies(4, work));
+    fanOut(Collections.nCopies(4, work));
     assertThat(done).hasValue(4);
   }
 
@@ -56,24 +61,33 @@ class FanOutTest {
           }
           ended.set(true);
         };
-    assertThatThrownBy(() -> FanOut.run(List.of(fails, goesOn))).hasMessageContaining("lost");
+    assertThatThrownBy(() -> fanOut(List.of(fails, goesOn))).hasMessageContaining("lost");
     assertThat(ended).isTrue();
     ended.set(false);
-    assertThatThrownBy(() -> FanOut.run(List.of(goesOn, fails))).hasMessageContaining("lost");
+    assertThatThrownBy(() -> fanOut(List.of(goesOn, fails))).hasMessageContaining("lost");
     assertThat(ended).isTrue();
+  }
+
+  @Test
+  void anErrorInAnotherThreadIsNoSuccess() {
+    Runnable fails =
+        () -> {
+          throw new OutOfMemoryError("no room");
+        };
+    assertThatThrownBy(() -> fanOut(List.of(() -> {}, fails))).hasMessageContaining("no room");
   }
 
   @Test
   void anInterruptEndsAll() {
     CyclicBarrier never = new CyclicBarrier(5);
     Thread.currentThread().interrupt();
-    assertThatThrownBy(() -> FanOut.run(Collections.nCopies(4, () -> await(never))))
+    assertThatThrownBy(() -> fanOut(Collections.nCopies(4, () -> await(never))))
         .isInstanceOfSatisfying(
             FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EINTR));
     Thread caller = Thread.currentThread();
     Runnable interrupts = caller::interrupt;
     CyclicBarrier neverEither = new CyclicBarrier(2);
-    assertThatThrownBy(() -> FanOut.run(List.of(interrupts, () -> await(neverEither))))
+    assertThatThrownBy(() -> fanOut(List.of(interrupts, () -> await(neverEither))))
         .isInstanceOf(FsException.class);
     assertThat(Thread.interrupted()).isTrue();
   }
@@ -83,7 +97,7 @@ class FanOutTest {
     AtomicInteger checks = new AtomicInteger();
     AttemptGuard.run(
         checks::incrementAndGet,
-        () -> FanOut.run(Collections.nCopies(3, (Runnable) AttemptGuard::check)));
+        () -> fanOut(Collections.nCopies(3, (Runnable) AttemptGuard::check)));
     assertThat(checks).hasValue(3);
   }
 }

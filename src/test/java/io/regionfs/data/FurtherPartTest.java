@@ -11,6 +11,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.HomeCall;
+import io.regionfs.testing.Polling;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
@@ -296,9 +297,7 @@ class FurtherPartTest {
     assertThatThrownBy(() -> fourth.replaceLost(INODE, TWO)).hasMessageContaining("EBUSY");
     assertThat(homes.usedBytes(TWO)).isGreaterThan(before);
     var raised = homes.changeLayout(INODE, layout()); // as one who has waited long enough
-    while (homes.usedBytes(TWO) > before) {
-      Thread.sleep(5);
-    }
+    Polling.await(() -> homes.usedBytes(TWO) <= before);
     assertThat(raised.layout().hosts()).containsExactly(ONE);
   }
 

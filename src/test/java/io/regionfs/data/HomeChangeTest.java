@@ -1,69 +1,88 @@
 package io.regionfs.data;
 
-import static io.regionfs.data.MovingHomes.ONE;
-import static io.regionfs.data.MovingHomes.THREE;
-import static io.regionfs.data.MovingHomes.TWO;
+import static io.regionfs.data.SimulatedHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.THREE;
+import static io.regionfs.data.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.AdoptCopy;
+import io.regionfs.proto.ChangeLayout;
+import io.regionfs.simulation.Network;
 import io.regionfs.testing.Rounds;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A region keeps its copies while its home changes. A fourth host uses it. */
-@Timeout(90)
-@SuppressWarnings("MustBeClosedChecker") // closed after each test
+@SuppressWarnings({"MustBeClosedChecker", "NullAway.Init"}) // by make() and close()
 class HomeChangeTest {
-  private static final InodeId INODE = new InodeId(1);
   private static final List<NodeId> HOSTS = List.of(ONE, TWO, THREE);
   private static final int MOST_BYTES = 3 << 20;
 
-  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-  private final MovingHomes homes = new MovingHomes(device, ONE, TWO, THREE);
-  private final Fabric fabric = device.open();
-  private final RemoteRegions fourth = homes.remote(fabric);
-  private final RegionBytes bytes = new RegionBytes(fourth);
-  private final Region region = homes.following(fourth).open(INODE, ONE, false);
+  private SimulatedHomes homes;
+  private InodeId inode;
+  private RemoteRegions fourth;
+  private RegionBytes bytes;
+  private Region region;
+  private List<Network.Call> layoutChanges;
 
   /** What the region has to contain. */
   private byte[] model = new byte[0];
 
-  HomeChangeTest() throws IOException {}
+  /** How many faults and moves have begun, and how many have ended. */
+  private int begun;
+
+  private int ended;
 
   @AfterEach
   void close() throws IOException {
     region.close();
     bytes.close();
-    fourth.close();
     homes.close();
-    fabric.close();
-    device.close();
   }
 
-  private void make(int hosts) {
-    homes.make(INODE, hosts);
+  private void make(int hosts) throws IOException {
+    make(hosts, SimulatedHomes.SEED);
+  }
+
+  private void make(int hosts, long seed) throws IOException {
+    homes = new SimulatedHomes(HOSTS.size(), seed);
+    inode = homes.declare(Layout.plain(ONE));
+    homes.make(inode, hosts);
+    fourth = homes.outsider.remote();
+    bytes = new RegionBytes(fourth);
+    region = homes.outsider.regions().open(inode, ONE, false);
     write(0, RegionBytes.pattern(2_000_000, 1));
-    var unused = homes.fewestCopies();
+    layoutChanges = homes.network.record(call -> call.request().getOperation().hasChangeLayout());
+  }
+
+  /** The shortest list of copies that a home has given the service. */
+  private int fewestCopies() {
+    int fewest = Integer.MAX_VALUE;
+    int home = ONE.value();
+    for (Network.Call call : layoutChanges) {
+      ChangeLayout change = call.request().getOperation().getChangeLayout();
+      if (change.getNode() == home) {
+        fewest = Math.min(fewest, change.getLayout().getParts(0).getInSyncCount());
+      }
+      home = change.getLayout().getParts(0).getPrimary();
+    }
+    return fewest;
   }
 
   private void write(int offset, byte[] data) {
@@ -83,11 +102,11 @@ class HomeChangeTest {
   }
 
   private NodeId home() {
-    return homes.attributes(INODE).home();
+    return homes.layout(inode).home();
   }
 
   private List<NodeId> copies() {
-    return homes.attributes(INODE).layout().part(0).inSync();
+    return homes.layout(inode).part(0).inSync();
   }
 
   private NodeId hostWithoutBytes() {
@@ -98,7 +117,7 @@ class HomeChangeTest {
   }
 
   @Test
-  void threeHostsOutliveTwoThatEndOneAfterTheOther() throws Exception {
+  void threeHostsOutliveTwoThatEndOneAfterTheOther() throws IOException {
     make(3);
     homes.kill(ONE);
     write(5, RegionBytes.pattern(100, 2));
@@ -108,32 +127,31 @@ class HomeChangeTest {
   }
 
   @Test
-  void aHomeThatStartsAgainKeepsItsCopies() throws Exception {
+  void aHomeThatStartsAgainKeepsItsCopies() throws IOException {
     make(2);
     homes.restart(ONE);
     write(5, RegionBytes.pattern(100, 2));
-    homes.assertCopiesAreEqual(INODE);
+    homes.assertCopiesAreEqual(inode);
 
-    if (home().equals(ONE)) { // unless the copy was faster
-      assertThat(homes.fewestCopies()).isEqualTo(1);
-    }
+    assertThat(home()).isEqualTo(ONE);
+    assertThat(fewestCopies()).isEqualTo(1);
     homes.kill(home());
     assertWhole();
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void aRegionHasItsCopiesThroughoutAMove(boolean toCopy) throws Exception {
+  void aRegionHasItsCopiesThroughoutAMove(boolean toCopy) throws IOException {
     make(2);
     Instant mtime = region.stat().mtime();
     NodeId to = toCopy ? copies().get(0) : hostWithoutBytes();
     NodeId copy = toCopy ? ONE : copies().get(0);
 
-    assertThat(homes.move(INODE, ONE, to)).isEmpty();
+    assertThat(homes.move(inode, ONE, to)).isEmpty();
 
     assertThat(home()).isEqualTo(to);
     assertThat(copies()).containsExactly(copy);
-    assertThat(homes.fewestCopies()).isEqualTo(1);
+    assertThat(fewestCopies()).isEqualTo(1);
     assertThat(region.stat().mtime()).isEqualTo(mtime);
     write(5, RegionBytes.pattern(100, 2));
     homes.kill(to);
@@ -141,90 +159,105 @@ class HomeChangeTest {
   }
 
   @Test
-  void aCopyMoves() throws Exception {
+  void aCopyMoves() throws IOException {
     make(2);
     NodeId to = hostWithoutBytes();
 
-    assertThat(homes.move(INODE, copies().get(0), to)).isEmpty();
+    assertThat(homes.move(inode, copies().get(0), to)).isEmpty();
 
     assertThat(copies()).containsExactly(to);
-    assertThat(homes.fewestCopies()).isEqualTo(1);
+    assertThat(fewestCopies()).isEqualTo(1);
     homes.kill(ONE);
     assertWhole();
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void theServiceNeedNotAnswerTheOldHome(boolean carriedOut) throws Exception {
+  void theServiceNeedNotAnswerTheOldHome(boolean carriedOut) throws IOException {
     make(2);
-    homes.failNext(new FsException(Errno.ETIMEDOUT, "as the test wants it"), carriedOut);
+    var failure = homes.failPromotion(Errno.ETIMEDOUT, carriedOut);
 
-    assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+    assertThat(homes.move(inode, ONE, TWO)).isEmpty();
 
-    assertThat(homes.hasFailed()).isTrue();
+    assertThat(failure).isDone();
     assertThat(home()).isEqualTo(TWO);
     write(5, RegionBytes.pattern(100, 2));
-    homes.assertCopiesAreEqual(INODE);
+    homes.assertCopiesAreEqual(inode);
     assertWhole();
   }
 
   /** The home has changed one of the copies, and ended. Either of them may replace it. */
   @ParameterizedTest
   @ValueSource(ints = {0, 1})
-  void copiesBecomeEqualAfterHalfAChange(int which) throws Exception {
+  void copiesBecomeEqualAfterHalfAChange(int which) throws IOException {
     make(3);
     region.allocate(FallocateMode.PUNCH_HOLE, 100_000, 1_500_000);
     NodeId ahead = copies().get(which);
     byte[] record = RegionBytes.pattern(100, 2);
-    homes.whileDown(
-        ONE,
-        () -> {
-          AdoptCopy ask = AdoptCopy.newBuilder().setHome(ONE.value()).setSize(model.length).build();
-          var unused = fourth.adoptCopy(INODE, ahead, 5, ask);
-          try (Region copy = fourth.openCopy(INODE, ahead, 5)) {
-            bytes.write(copy, 1_000_000, record);
-            bytes.append(copy, record, 77);
-          }
-        });
+    homes.host(ONE).kill();
+    AdoptCopy ask = AdoptCopy.newBuilder().setHome(ONE.value()).setSize(model.length).build();
+    var unused = fourth.adoptCopy(inode, ahead, 5, ask);
+    try (Region copy = fourth.openCopy(inode, ahead, 5)) {
+      bytes.write(copy, 1_000_000, record);
+      bytes.append(copy, record, 77);
+    }
 
-    try (Region again = fourth.open(INODE, homes.homeAfter(ONE, INODE), false)) {
+    try (Region again = fourth.open(inode, homes.homeAfter(ONE, inode), false)) {
       assertThat(bytes.append(again, record, 77)).isEqualTo(model.length);
       assertThat(again.stat().size()).isEqualTo(model.length + record.length);
     }
     homes.start(ONE);
-    homes.assertCopiesAreEqual(INODE);
-    assertThat(homes.fewestCopies()).isEqualTo(1);
+    homes.assertCopiesAreEqual(inode);
+    assertThat(fewestCopies()).isEqualTo(1);
   }
 
   static LongStream seeds() {
-    return LongStream.rangeClosed(1, Long.getLong("regionfs.seeds", Rounds.of(2, 16)));
+    long count = Long.getLong("regionfs.seeds", Rounds.of(2, 16));
+    return LongStream.range(SimulatedHomes.SEED, SimulatedHomes.SEED + count);
   }
 
   @ParameterizedTest(name = "seed {0}")
   @MethodSource("seeds")
-  void itIsAnArrayOfBytesWhateverHappensToHosts(long seed) throws Exception {
-    make(2 + (int) (seed % 2));
-    AtomicBoolean done = new AtomicBoolean();
-    Parallel.run(
-        2,
-        thread -> {
-          Random random = new Random(1000 * seed + thread);
-          try {
-            for (int step = 0; !done.get() && (thread == 0 || step < 10); step++) {
-              if (thread == 0) {
-                change(random);
-                assertWhole();
-              } else {
-                disturb(random);
-              }
-            }
-          } finally {
-            done.set(true);
-          }
-        });
-    homes.assertCopiesAreEqual(INODE);
+  void itIsAnArrayOfBytesWhateverHappensToHosts(long seed) throws IOException {
+    make(2 + (int) (seed % 2), seed);
+    Random random = new Random(seed);
+    for (int round = 0; round < 8; round++) {
+      homes.assertCopiesAreEqual(inode);
+      var changes = homes.runInBackground(() -> change(random, 6));
+      homes.pause(Duration.ofMillis(20));
+      disturb(random);
+      if (random.nextBoolean()) {
+        homes.assertCopiesAreEqual(inode);
+        disturb(random);
+      }
+      homes.join(changes);
+    }
+    homes.assertCopiesAreEqual(inode);
     homes.kill(home());
     assertWhole();
+  }
+
+  private void change(Random random, int times) {
+    for (int i = 0; i < times; i++) {
+      change(random);
+      assertWhole();
+    }
+  }
+
+  /** Only a second disturbance during an append may leave its outcome unknown. */
+  private void append(byte[] data) {
+    int endedBefore = ended;
+    homes.cluster.tell("append at " + model.length);
+    try {
+      assertThat(bytes.append(region, data)).isEqualTo(model.length);
+    } catch (FsException e) {
+      assertThat(e).hasMessageContaining("not known whether the bytes were appended");
+      assertThat(begun - endedBefore).as("disturbances during the append").isGreaterThan(1);
+      if (region.stat().size() == model.length) {
+        return;
+      }
+    }
+    expect(model.length, data);
   }
 
   private void change(Random random) {
@@ -240,33 +273,35 @@ class HomeChangeTest {
         int end = Math.min(offset + data.length, model.length);
         Arrays.fill(model, Math.min(offset, end), end, (byte) 0);
       }
-      case 2, 3 -> {
-        assertThat(bytes.append(region, data)).isEqualTo(model.length);
-        expect(model.length, data);
-      }
+      case 2, 3, 4 -> append(data);
       default -> write(offset, data);
     }
   }
 
-  private void disturb(Random random) throws Exception {
-    homes.assertCopiesAreEqual(INODE);
+  private void disturb(Random random) {
+    begun++;
     NodeId home = home();
     NodeId other = HOSTS.get((HOSTS.indexOf(home) + 1 + random.nextInt(2)) % HOSTS.size());
-    switch (random.nextInt(6)) {
+    int kind = random.nextInt(6);
+    homes.cluster.tell("disturbance " + kind + " of home " + home + ", other " + other);
+    switch (kind) {
       case 0 -> homes.restart(home);
-      case 1 -> homes.cutOff(home, INODE);
+      case 1 -> homes.cutOff(home, inode);
       case 2 -> {
         homes.kill(home);
-        var unused = homes.homeAfter(home, INODE);
+        var unused = homes.homeAfter(home, inode);
         homes.start(home);
       }
       case 3 -> homes.restartWithoutMemory(home);
       default -> {
-        assertThat(homes.move(INODE, home, other)).isEmpty();
+        assertThat(homes.move(inode, home, other)).isEmpty();
         if (random.nextBoolean()) {
+          ended++;
+          begun++;
           homes.restartWithoutMemory(other);
         }
       }
     }
+    ended++;
   }
 }

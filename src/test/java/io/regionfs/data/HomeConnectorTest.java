@@ -19,6 +19,7 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
 import io.regionfs.verbs.TransferException;
@@ -112,7 +113,13 @@ class HomeConnectorTest {
     Fabric own = lifetimes.add("fabric", device.open());
     return lifetimes.add(
         "connector",
-        new HomeConnector(id, metadata, own, transport, new RemoteOptions(LONG, LONG)));
+        new HomeConnector(
+            SystemEnvironment.ofProcess(),
+            id,
+            metadata,
+            own,
+            transport,
+            new RemoteOptions(LONG, LONG)));
   }
 
   private HomeConnector connector(int node, long process) throws IOException {

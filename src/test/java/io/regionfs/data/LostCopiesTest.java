@@ -2,6 +2,7 @@ package io.regionfs.data;
 
 import static io.regionfs.data.MovingHomes.ONE;
 import static io.regionfs.data.MovingHomes.TWO;
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.InodeId;
@@ -10,12 +11,16 @@ import io.regionfs.proto.FileGroup;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Ping;
+import io.regionfs.store.RegionSlot;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.util.List;
-import java.util.function.BooleanSupplier;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -36,12 +41,6 @@ class LostCopiesTest {
   void close() throws IOException {
     homes.close();
     device.close();
-  }
-
-  private static void await(BooleanSupplier condition) throws InterruptedException {
-    while (!condition.getAsBoolean()) {
-      Thread.sleep(5);
-    }
   }
 
   private List<InodeId> makeMany() {
@@ -90,10 +89,10 @@ class LostCopiesTest {
   @Test
   void aCopyThatWasGivenUpWhileItsHostWasAwayIsFreed() throws Exception {
     homes.make(INODE, 2);
-    homes.setAlive(TWO, false);
     homes.whileSilent(
         TWO,
         () -> {
+          homes.setAlive(TWO, false);
           homes.want(INODE, 1);
           homes.regionsAt(ONE).keepCopies(INODE, ONE, 1);
           homes.restart(ONE); // it forgets what it had to tell the other host
@@ -109,6 +108,41 @@ class LostCopiesTest {
     homes.want(INODE, 2);
     homes.restart(ONE);
     homes.assertCopiesAreEqual(INODE);
+  }
+
+  @Test
+  void idleHostsStopLookingAtEachOther() throws Exception {
+    AtomicInteger asked = new AtomicInteger();
+    homes.onAsked = host -> asked.incrementAndGet();
+    homes.make(INODE, 2);
+    await(() -> asked.get() > 0);
+    while (asked.getAndSet(0) > 0) {
+      Thread.sleep(1000);
+    }
+    homes.kill(ONE);
+    assertThat(homes.homeAfter(ONE, INODE)).isEqualTo(TWO);
+  }
+
+  @Test
+  void aHomeThatWaitsForTheServiceStopsReadersWhenItsLeaseEnds() throws Exception {
+    homes.make(INODE, 2);
+    RegionSlot slot = homes.memory(ONE).find(INODE).slot();
+    CompletableFuture<Void> answer = new CompletableFuture<>();
+    Set<String> waiting = ConcurrentHashMap.newKeySet();
+    homes.onAsked =
+        host -> {
+          waiting.add(host + Thread.currentThread().getName());
+          answer.join();
+        };
+    try {
+      await(() -> waiting.contains(ONE + "copies"));
+      homes.setAlive(ONE, false);
+      await(() -> slot.state() == Slot.MOVING);
+      homes.setAlive(ONE, true);
+    } finally {
+      answer.complete(null);
+    }
+    await(() -> slot.state() == Slot.HAS_COPIES);
   }
 
   private boolean isUnwritten(InodeId file) throws Exception {

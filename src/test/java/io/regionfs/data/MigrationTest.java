@@ -20,6 +20,7 @@ import io.regionfs.proto.HandOverStep;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
+import io.regionfs.testing.Polling;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.soft.SeatedDevice;
@@ -241,18 +242,14 @@ class MigrationTest {
           NodeId primary = layout().part(part).primary();
           homes.regionsAt(primary).keepCopies(INODE, primary, 2);
         });
-    while (layout().parts().stream().anyMatch(ReplicaSet::lacksReplicas)) {
-      Thread.sleep(5);
-    }
+    Polling.await(() -> !layout().parts().stream().anyMatch(ReplicaSet::lacksReplicas));
     Layout before = layout();
     assertThat(before.hosts()).containsExactlyInAnyOrder(ONE, TWO, THREE, FOUR);
     assertThat(homes.move(INODE, TWO, before.part(0).inSync().get(0))).contains("other stripes");
 
     homes.kill(TWO);
     NodeId next = before.part(1).inSync().get(0);
-    while (!layout().part(1).primary().equals(next)) {
-      Thread.sleep(5);
-    }
+    Polling.await(() -> layout().part(1).primary().equals(next));
     assertThat(layout().part(0)).isEqualTo(before.part(0));
     assertThat(readAt(next, 1 << 16, stripe.length)).isEqualTo(stripe);
     assertThat(homes.regionsAt(next).stat(INODE, next).allocatedBytes()).isEqualTo(1 << 16);

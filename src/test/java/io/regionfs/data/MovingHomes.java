@@ -55,6 +55,7 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -81,13 +82,6 @@ final class MovingHomes implements AutoCloseable {
   private volatile @Nullable FsException failure;
 
   private volatile boolean carriedOut;
-
-  private final AtomicInteger fewestCopies = new AtomicInteger(Integer.MAX_VALUE);
-
-  /** The shortest list of copies that a home has given the service since the last call. */
-  int fewestCopies() {
-    return fewestCopies.getAndSet(Integer.MAX_VALUE);
-  }
 
   /** Whether {@link #failNext} has had its effect. */
   boolean hasFailed() {
@@ -130,6 +124,11 @@ final class MovingHomes implements AutoCloseable {
     private RemoteRegions copies;
     private Replicator keeper;
     private volatile boolean alive;
+
+    /** The lease outlasts a restart, so the service lets no backup take over meanwhile. */
+    private volatile boolean restarting;
+
+    private volatile Runnable watcher = () -> {};
     private final AtomicInteger lostLeases = new AtomicInteger();
 
     @SuppressWarnings("NullAway.Init") // by start()
@@ -143,31 +142,53 @@ final class MovingHomes implements AutoCloseable {
     void start() throws IOException {
       listener = fabric.listen(new InetSocketAddress(device.address(), 0));
       WriteLeases leases = new WriteLeases(id);
-      remote = new RemoteRegions(metadata(), fabric, transport, RemoteOptions.defaults(), leases);
+      remote =
+          new RemoteRegions(
+              SystemEnvironment.ofProcess(),
+              metadata(),
+              fabric,
+              transport,
+              RemoteOptions.defaults(),
+              leases);
       memory =
           LentMemory.open(
+              SystemEnvironment.ofProcess(),
               new LentMemoryOptions(directory, MEMORY_BYTES, 256L << 20),
               fabric,
               listener.address(),
               remote::newBuffer);
-      records = MountRecords.inMemory();
+      records = MountRecords.inMemory(SystemEnvironment.ofProcess());
       Path kept = recordDirectory;
       if (kept != null) {
         records.keepAppendsIn(Files.createDirectories(kept.resolve(id.toString())));
       }
       memory.recordAppendsIn(records.appends());
-      FileHomes service = new Service(id);
-      copies = new RemoteRegions(metadata(), fabric, transport, COPY_OPTIONS);
+      FileHomes service =
+          new Service(id) {
+            @Override
+            public void watch(Runnable task) {
+              watcher = task;
+            }
+          };
+      copies =
+          new RemoteRegions(
+              SystemEnvironment.ofProcess(), metadata(), fabric, transport, COPY_OPTIONS);
       keeper = new Replicator(memory, copies, service);
       keeper.recover();
       handler = new HomeHandler(memory, remote, keeper, leases);
       server = transport.serve(new InetSocketAddress(LOOPBACK, 0), handler);
-      alive = true;
+      setAlive(true);
+      restarting = false;
       keeper.inventory().take();
     }
 
+    void setAlive(boolean now) {
+      alive = now;
+      homes.values().forEach(home -> home.watcher.run());
+    }
+
     void stop() {
-      alive = false;
+      setAlive(false);
       server.close();
       listener.close();
       handler.close();
@@ -181,7 +202,7 @@ final class MovingHomes implements AutoCloseable {
   }
 
   /** The metadata service as one node sees it. */
-  private final class Service implements FileHomes {
+  private class Service implements FileHomes {
     private final NodeId self;
 
     Service(NodeId self) {
@@ -230,9 +251,6 @@ final class MovingHomes implements AutoCloseable {
     }
 
     private void check(ReplicaSet before, ReplicaSet next, boolean lost) {
-      if (before.primary().equals(self)) {
-        fewestCopies.accumulateAndGet(next.inSync().size(), Math::min);
-      }
       if (before.equals(next)) {
         return;
       }
@@ -276,8 +294,12 @@ final class MovingHomes implements AutoCloseable {
 
     @Override
     public boolean isAlive(NodeId node) {
-      return home(node).alive;
+      onAsked.accept(self);
+      return home(node).restarting || home(node).alive;
     }
+
+    @Override
+    public void watch(Runnable task) {}
 
     @Override
     public long lease() {
@@ -355,6 +377,9 @@ final class MovingHomes implements AutoCloseable {
     failure = with;
   }
 
+  /** Gets each host that asks whether another one is alive. */
+  volatile Consumer<NodeId> onAsked = host -> {};
+
   private volatile Runnable beforeChange = () -> {};
 
   /** Runs once, when a host that is no primary next asks for a change of a layout. */
@@ -421,7 +446,8 @@ final class MovingHomes implements AutoCloseable {
   /** The regions as programs of a home see them. */
   Regions regionsAt(NodeId id) {
     Home home = home(id);
-    return new ClusterRegions(id, home.memory, home.remote, metadata());
+    return new ClusterRegions(
+        SystemEnvironment.ofProcess(), id, home.memory, home.remote, metadata());
   }
 
   /** The regions as a third host sees them; the caller closes it. */
@@ -431,11 +457,16 @@ final class MovingHomes implements AutoCloseable {
 
   /** The same, with something between the host and its calls. */
   RemoteRegions remote(Fabric fabric, UnaryOperator<RpcTransport> around) {
-    return new RemoteRegions(metadata(), fabric, around.apply(transport), RemoteOptions.defaults());
+    return new RemoteRegions(
+        SystemEnvironment.ofProcess(),
+        metadata(),
+        fabric,
+        around.apply(transport),
+        RemoteOptions.defaults());
   }
 
   Regions following(Regions regions) {
-    return new ClusterRegions(regions, metadata());
+    return new ClusterRegions(SystemEnvironment.ofProcess(), regions, metadata());
   }
 
   private Home home(NodeId id) {
@@ -476,12 +507,14 @@ final class MovingHomes implements AutoCloseable {
 
   /** Ends a home as a kill does, and starts it again with the memory that it had. */
   void restart(NodeId id) throws IOException {
+    home(id).restarting = true;
     home(id).stop();
     home(id).start();
   }
 
   /** Ends a home and starts it again at once, without the memory that it had. */
   void restartWithoutMemory(NodeId id) throws IOException {
+    home(id).restarting = true;
     home(id).stop();
     assertThat(MemoryDirectory.delete(home(id).directory)).isTrue();
     Files.createDirectory(home(id).directory);
@@ -542,10 +575,14 @@ final class MovingHomes implements AutoCloseable {
 
   /** A home that is cut off from the metadata service until another host has its region. */
   void cutOff(NodeId id, InodeId inode) throws InterruptedException {
-    home(id).alive = false;
+    home(id).setAlive(false);
     var unused = homeAfter(id, inode);
     home(id).lostLeases.incrementAndGet();
-    home(id).alive = true;
+    home(id).setAlive(true);
+  }
+
+  LentMemory memory(NodeId id) {
+    return home(id).memory;
   }
 
   long usedBytes(NodeId id) {
@@ -558,7 +595,7 @@ final class MovingHomes implements AutoCloseable {
 
   /** Whether the service takes a host for alive. The host itself goes on. */
   void setAlive(NodeId id, boolean alive) {
-    home(id).alive = alive;
+    home(id).setAlive(alive);
   }
 
   /** Something that a test does. */
@@ -598,13 +635,6 @@ final class MovingHomes implements AutoCloseable {
 
   InetSocketAddress dataAddress(NodeId id) {
     return home(id).listener.address();
-  }
-
-  /** Ends a home, and does something before other hosts notice that. */
-  void whileDown(NodeId id, Runnable action) {
-    home(id).keeper.close();
-    action.run();
-    home(id).stop();
   }
 
   /** Ends a home for good. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.testing.Polling;
 import io.regionfs.testing.Rounds;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
@@ -236,9 +237,7 @@ class MovingRegionTest {
                   }
                 });
         mover.start();
-        while (!homes.hasFailed()) {
-          Thread.sleep(1);
-        }
+        Polling.await(() -> homes.hasFailed());
         if (failure == Errno.EINTR) {
           homes.restart(MovingHomes.ONE);
         }

@@ -12,6 +12,7 @@ import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
@@ -70,7 +71,11 @@ public final class RemoteHost implements AutoCloseable {
     listener = homeFabric.listen(new InetSocketAddress(device.address(), 0));
     memory =
         LentMemory.open(
-            options, homeFabric, listener.address(), bytes -> MappedBuffer.make(homeFabric, bytes));
+            SystemEnvironment.ofProcess(),
+            options,
+            homeFabric,
+            listener.address(),
+            bytes -> MappedBuffer.make(homeFabric, bytes));
     handler = new HomeHandler(memory, others == null ? memory : others);
     server = transport.serve(new InetSocketAddress(LOOPBACK, 0), handler);
     node =
@@ -127,7 +132,8 @@ public final class RemoteHost implements AutoCloseable {
   }
 
   public RemoteRegions regions(RemoteOptions remoteOptions, Fabric fabric) {
-    return new RemoteRegions(metadata(), fabric, transport, remoteOptions);
+    return new RemoteRegions(
+        SystemEnvironment.ofProcess(), metadata(), fabric, transport, remoteOptions);
   }
 
   private Metadata metadata() {

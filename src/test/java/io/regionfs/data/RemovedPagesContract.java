@@ -5,11 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.testing.Polling;
 import io.regionfs.verbs.DeviceUnderTest;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.Objects;
-import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -107,11 +106,7 @@ abstract class RemovedPagesContract {
   void aPageThatWasFilledAgainIsNoticedWithoutAnyCall() {
     removePage();
     Memory.putLongVolatile(mapping + PAGE, 5);
-    long until = System.nanoTime() + Duration.ofSeconds(60).toNanos();
-    while (wordIn(remote) != 5) {
-      assertThat(until - System.nanoTime()).as("the old page is still read").isPositive();
-      LockSupport.parkNanos(10_000_000);
-    }
+    Polling.await("the new page is read", () -> wordIn(remote) == 5);
     writeRemotely(7);
     assertThat(Memory.getLongVolatile(mapping + PAGE)).isEqualTo(7);
   }

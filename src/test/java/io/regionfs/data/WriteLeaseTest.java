@@ -7,6 +7,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.testing.Polling;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.soft.SeatedDevice;
@@ -146,9 +147,7 @@ class WriteLeaseTest {
         2,
         index -> {
           if (index == 0) {
-            while (written.get() < 100) {
-              Thread.sleep(1);
-            }
+            Polling.await(() -> written.get() >= 100);
             homes.kill(writer);
             return;
           }

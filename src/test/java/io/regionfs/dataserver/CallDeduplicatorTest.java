@@ -6,25 +6,27 @@ import io.regionfs.proto.Awaited;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.threads.SystemEnvironment;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 class CallDeduplicatorTest {
-  private final CallDeduplicator answers = new CallDeduplicator(2);
+  private final CallDeduplicator answers = new CallDeduplicator(SystemEnvironment.ofProcess(), 2);
 
   /** Returns whether the call was carried out. */
   private boolean send(long client, long sequence, Long... awaited) {
     HomeCall.Builder call =
         HomeCall.newBuilder().setAwaited(Awaited.newBuilder().addAllSequences(List.of(awaited)));
     AtomicBoolean carriedOut = new AtomicBoolean();
-    Reply unused =
-        answers.once(
-            Request.newBuilder().setClientId(client).setSequence(sequence).setHome(call).build(),
-            () -> {
-              carriedOut.set(true);
-              return Reply.getDefaultInstance();
-            });
+
+    answers.once(
+        Request.newBuilder().setClientId(client).setSequence(sequence).setHome(call).build(),
+        () -> {
+          carriedOut.set(true);
+          return Reply.getDefaultInstance();
+        },
+        reply -> {});
     return carriedOut.get();
   }
 

@@ -20,6 +20,8 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.RegionReport;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
 import io.regionfs.proto.Seek;
 import io.regionfs.proto.SetTimes;
 import io.regionfs.proto.Settle;
@@ -28,7 +30,9 @@ import io.regionfs.proto.Time;
 import io.regionfs.proto.Truncate;
 import io.regionfs.store.FakeFabric;
 import io.regionfs.store.LentMemoryFixture;
+import io.regionfs.threads.ManualEnvironment;
 import io.regionfs.verbs.Atomics;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -242,11 +246,54 @@ class HomeHandlerTest {
 
   @Test
   void aHolderThatDiesLosesItsReservation() throws Exception {
+    handler.close();
+    host.restart(
+        new ManualEnvironment() {
+          @Override
+          public boolean await(CompletableFuture<?> future, Duration most) {
+            pass(most);
+            return future.isDone();
+          }
+        });
+    handler = new HomeHandler(host.memory, host.memory);
+    client = new HomeCallSender(handler, 1);
     client.ask(HomeCallSender.attach(5, true));
     AppendReply lost = client.ask(reserve(1000)).getAppend();
     assertThat(host.open(5).append(host.buffer, 0, 10)).isZero();
+    assertThat(host.memory.environment().nanos()).isEqualTo(Duration.ofSeconds(5).toNanos());
     client.refuses(Errno.EAGAIN, to(5).setCommitAppend(commit(lost, 1000)));
     assertThat(size(5)).isEqualTo(10);
+  }
+
+  @Test
+  void aQuickCallForALockedRegionDoesNotHoldUpTheTransport() throws Exception {
+    Region local = host.open(5);
+    host.write(local, 0, pattern(100, 1));
+    Request stat = Request.newBuilder().setHome(HomeCallSender.stat(5)).build();
+    CompletableFuture<Reply> atOnce = new CompletableFuture<>();
+    handler.handle(stat, atOnce::complete);
+    assertThat(atOnce).isDone();
+
+    CompletableFuture<Reply> later = new CompletableFuture<>();
+    Runnable askWhileATruncateWaits =
+        () -> {
+          while (!host.memory.find(new InodeId(5)).isBusy()) {
+            Thread.onSpinWait();
+          }
+          handler.handle(stat, later::complete);
+        };
+    local.read(
+        0,
+        100,
+        host.buffer,
+        (address, bytes) -> {
+          var unused =
+              CompletableFuture.runAsync(() -> local.truncate(7), task -> new Thread(task).start());
+          assertThat(CompletableFuture.runAsync(askWhileATruncateWaits))
+              .succeedsWithin(Duration.ofSeconds(60));
+          assertThat(later).isNotDone();
+        });
+    assertThat(later.get(60, TimeUnit.SECONDS).getHome().getStat().getSize()).isEqualTo(7);
   }
 
   @Test

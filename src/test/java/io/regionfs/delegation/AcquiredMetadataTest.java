@@ -31,7 +31,6 @@ class AcquiredMetadataTest extends MetadataContract {
 
   private record Host(MetadataClient metadata, LocalDirectories local) {
     void start() {
-      local.start();
       metadata.delegate(local);
     }
   }

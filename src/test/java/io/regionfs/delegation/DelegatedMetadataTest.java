@@ -35,7 +35,6 @@ class DelegatedMetadataTest extends MetadataContract {
             null,
             new FakeRegions(),
             JournalBackups.NONE);
-    local.start();
     metadata.delegate(local);
     return local;
   }

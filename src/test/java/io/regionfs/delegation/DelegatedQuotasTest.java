@@ -3,83 +3,57 @@ package io.regionfs.delegation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.delegation.DelegatingCluster.Node;
+import io.regionfs.fs.Files;
 import io.regionfs.meta.AllowanceService.Allowance;
 import io.regionfs.meta.QuotaLimits;
 import io.regionfs.meta.QuotaReport;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
 import io.regionfs.proto.QuotasChecked;
-import java.io.IOException;
-import java.nio.file.Path;
+import io.regionfs.simulation.NodeHost;
 import java.time.Duration;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Nodes work by themselves under quotas, and the limits stay exact. */
-@SuppressWarnings("NullAway.Init") // set before each test
-class DelegatedQuotasTest {
+class DelegatedQuotasTest extends DelegationScript {
   private static final int PAGE = 4096;
 
-  /** The owner of the files that {@link Node#create} makes. */
+  /** The owner of the files that {@link #file} makes. */
   private static final int USER = 7;
 
-  private DelegatingCluster cluster;
-  private Node one;
-  private Node other;
-  private InodeId top;
+  private final NodeHost one = add();
+  private final NodeHost other = add(ALWAYS_ASKS);
+  private final InodeId top = mkdir(other, InodeId.ROOT, "top");
 
-  @BeforeEach
-  void start(@TempDir Path directory) throws IOException {
-    cluster = new DelegatingCluster(directory, Duration.ofSeconds(4));
-    one = cluster.node("one", true);
-    other = cluster.node("other", false);
-    top = mkdir(other, InodeId.ROOT, "top");
-  }
-
-  @AfterEach
-  void stop() {
-    cluster.close();
-  }
-
-  private static InodeId mkdir(Node node, InodeId parent, String name) {
-    return node.create(parent, name, FileType.DIRECTORY).inode();
-  }
-
-  private static InodeId file(Node node, InodeId parent, String name) {
-    return node.create(parent, name, FileType.FILE).inode();
-  }
-
-  private static Allowance grow(Node home, InodeId file, long from, long to) {
-    return home.metadata.allowances(home.id(), home.metadata).request(file, from, to, to);
+  private static Allowance grow(NodeHost home, InodeId file, long from, long to) {
+    return home.metadata().allowances(home.id(), home.metadata()).request(file, from, to, to);
   }
 
   private void limit(boolean ofUser, long files, long bytes) {
-    other.metadata.setQuota(new QuotaLimits(ofUser ? null : top, ofUser ? USER : 0, files, bytes));
-    DelegatingCluster.await(
-        "all nodes know the quota", () -> other.metadata.quotas().unaware().isEmpty());
+    other
+        .metadata()
+        .setQuota(new QuotaLimits(ofUser ? null : top, ofUser ? USER : 0, files, bytes));
+    cluster.eventually(() -> assertThat(other.metadata().quotas().unaware()).isEmpty());
   }
 
   private void assertUse(long files, long bytes) {
-    assertThat(other.metadata.quotas().quotas().get(0))
+    assertThat(other.metadata().quotas().quotas().get(0))
         .extracting(QuotaReport.Use::files, QuotaReport.Use::bytes)
         .containsExactly(files, bytes);
-    QuotasChecked checked = other.metadata.checkQuotas(false);
+    QuotasChecked checked = other.metadata().checkQuotas(false);
     assertThat(checked.getDifferencesList()).isEmpty();
     assertThat(checked.getMisplaced()).isZero();
   }
 
   /** Creates files until a quota refuses one. Returns how many there was room for. */
-  private static int fill(Node node, InodeId parent, String prefix) {
+  private static int fill(NodeHost node, InodeId parent, String prefix) {
     for (int i = 0; i < 1000; i++) {
       try {
         file(node, parent, prefix + i);
@@ -97,23 +71,23 @@ class DelegatedQuotasTest {
     limit(ofUser, 100_000, 1L << 30);
     InodeId work = mkdir(one, top, "work");
     grow(one, file(one, work, "first"), 0, PAGE);
-    int calls = cluster.calls.get();
-    long start = System.nanoTime();
+    calls.clear();
+    long start = one.process().nanos();
 
     for (int i = 0; i < 300; i++) {
       InodeId file = file(one, work, "f" + i);
       assertThat(grow(one, file, 0, PAGE).bytes()).isEqualTo(PAGE);
-      assertThat(one.metadata.lookup(work, Name.of("f" + i))).isNotNull();
+      assertThat(one.metadata().lookup(work, Name.of("f" + i))).isNotNull();
     }
     for (int i = 0; i < 100; i++) {
-      one.metadata.unlink(work, Name.of("f" + i));
+      one.metadata().unlink(work, Name.of("f" + i));
     }
 
     // Each wait would be a call. Without one, a batch goes every 50 ms, or when it is full.
-    long gathered = Duration.ofNanos(System.nanoTime() - start).toMillis() / 50;
-    assertThat((long) cluster.calls.get() - calls).isLessThanOrEqualTo(gathered + 6);
+    long gathered = Duration.ofNanos(one.process().nanos() - start).toMillis() / 50;
+    assertThat((long) calls.size()).isLessThanOrEqualTo(gathered + 6);
     assertUse(ofUser ? 203 : 202, 201 * PAGE);
-    assertThat(cluster.holder(work)).isEqualTo(one.id().value());
+    assertThat(holderOf(work)).isEqualTo(one.id());
   }
 
   @ParameterizedTest
@@ -124,9 +98,9 @@ class DelegatedQuotasTest {
     file(one, work, "a");
 
     assertThat(fill(other, top, "f")).isEqualTo(98);
-    assertThat(cluster.holder(work)).isEqualTo(one.id().value());
+    assertThat(holderOf(work)).isEqualTo(one.id());
 
-    one.metadata.unlink(work, Name.of("a")); // the service has not heard of it
+    one.metadata().unlink(work, Name.of("a")); // the service has not heard of it
     assertThat(fill(other, top, "g")).isEqualTo(1);
     assertThat(fill(one, work, "h")).isZero();
   }
@@ -154,46 +128,39 @@ class DelegatedQuotasTest {
     assertThat(grow(one, file(one, work, "a"), 0, 64 << 20))
         .extracting(Allowance::bytes, Allowance::unlimited)
         .containsExactly(64L << 20, false);
-    assertThat(cluster.holder(work)).isEqualTo(one.id().value());
+    assertThat(holderOf(work)).isEqualTo(one.id());
   }
 
   @Test
-  void hostsThatWorkAtOnceUseExactlyTheLimit() throws IOException {
-    Node third = cluster.node("third", true);
+  void hostsThatWorkAtOnceUseExactlyTheLimit() {
+    NodeHost third = add();
     limit(false, 503, 0);
-    Map<Node, InodeId> places =
-        Map.of(
-            one,
-            mkdir(one, top, "a"),
-            other,
-            mkdir(other, top, "b"),
-            third,
-            mkdir(third, top, "c"));
+    int[] made = {0};
+    List<Runnable> fills = new ArrayList<>();
+    for (NodeHost node : List.of(one, other, third)) {
+      InodeId place = mkdir(node, top, node.name);
+      fills.add(
+          () -> {
+            int own = fill(node, place, "f");
+            made[0] += own;
+          });
+    }
 
-    int made =
-        places.entrySet().stream()
-            .map(
-                place ->
-                    CompletableFuture.supplyAsync(
-                        () -> fill(place.getKey(), place.getValue(), "f"),
-                        task -> new Thread(task).start()))
-            .toList()
-            .stream()
-            .mapToInt(CompletableFuture::join)
-            .sum();
+    cluster.inParallel(fills);
 
-    assertThat(made).isEqualTo(500);
+    assertThat(made[0]).isEqualTo(500);
     assertUse(503, 0);
   }
 
   @Test
-  void aKilledNodeLeaksNothing() throws IOException {
+  void aKilledNodeLeaksNothing() {
     limit(false, 100, 100 * PAGE);
     InodeId work = mkdir(one, top, "work");
-    grow(one, file(one, work, "a"), 0, PAGE);
-    grow(one, file(one, work, "b"), 0, PAGE);
+    new Files(one.files()).make(work, "a", "text");
+    new Files(one.files()).make(work, "b", "text");
 
-    one.killAndRestart();
+    one.kill();
+    cluster.startAgain(one);
 
     assertUse(3, 2 * PAGE);
     assertThat(grow(other, file(other, top, "c"), 0, 98 * PAGE).bytes()).isEqualTo(98 * PAGE);
@@ -217,7 +184,7 @@ class DelegatedQuotasTest {
     InodeId outer = mkdir(other, InodeId.ROOT, "outer");
     InodeId work = mkdir(one, outer, "work");
 
-    other.metadata.rename(InodeId.ROOT, Name.of("outer"), top, Name.of("outer"), 0);
+    other.metadata().rename(InodeId.ROOT, Name.of("outer"), top, Name.of("outer"), 0);
 
     assertThat(fill(one, work, "f")).isEqualTo(3);
   }
@@ -225,16 +192,16 @@ class DelegatedQuotasTest {
   @Test
   void aDirectoryWithAQuotaIsDelegatedAndKeepsItsBorder() {
     InodeId inner = mkdir(other, top, "inner");
-    other.metadata.setQuota(new QuotaLimits(inner, 0, 200L, 0L));
+    other.metadata().setQuota(new QuotaLimits(inner, 0, 200L, 0L));
     int made = 0;
-    while (cluster.holder(inner) == 0 && made < 100) {
+    while (holderOf(inner).equals(NodeId.NONE) && made < 100) {
       file(one, inner, "f" + made++);
     }
-    assertThat(cluster.holder(inner)).isEqualTo(one.id().value());
+    assertThat(holderOf(inner)).isEqualTo(one.id());
     file(one, top, "outside");
 
     assertThat(fill(one, inner, "g")).isEqualTo(200 - made);
-    assertThatThrownBy(() -> one.metadata.rename(top, Name.of("outside"), inner, Name.of("x"), 0))
+    assertThatThrownBy(() -> one.metadata().rename(top, Name.of("outside"), inner, Name.of("x"), 0))
         .isInstanceOfSatisfying(
             FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EDQUOT));
     assertUse(200, 0);

@@ -21,10 +21,6 @@ public final class FakeRegions implements OwnRegions {
     listener.accept(file);
   }
 
-  void drop(InodeId file) {
-    files.remove(file);
-  }
-
   @Override
   public OptionalLong allocatedBytes(InodeId file) {
     return files.contains(file) ? OptionalLong.of(PAGE) : OptionalLong.empty();

@@ -3,260 +3,197 @@ package io.regionfs.delegation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.protobuf.ByteString;
-import io.regionfs.delegation.DelegatingCluster.Node;
+import io.regionfs.fs.Files;
+import io.regionfs.meta.JournalBackups;
 import io.regionfs.meta.Metadata;
-import io.regionfs.meta.NewInode;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.simulation.NodeHost;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import java.util.function.LongSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-@SuppressWarnings("NullAway.Init") // set before each test
-class LocalDirectoriesTest {
-  private static final long PATIENCE_SECONDS = 60;
-
-  private DelegatingCluster cluster;
-  private Node a;
-  private Node b;
-  private InodeId directory;
-
-  @BeforeEach
-  void start(@TempDir Path journals) throws IOException {
-    cluster = new DelegatingCluster(journals);
-    a = cluster.node("a", true);
-    b = cluster.node("b", true);
-    directory = a.create(InodeId.ROOT, "d", FileType.DIRECTORY).inode();
-  }
-
-  @AfterEach
-  void stop() {
-    cluster.close();
-  }
-
-  private static List<String> names(Node node, InodeId directory) {
-    List<String> names = new ArrayList<>();
-    Metadata.DirectoryPage page;
-    long cookie = 0;
-    do {
-      page = node.metadata.list(directory, cookie);
-      for (Metadata.Entry entry : page.entries()) {
-        names.add(entry.name().toString());
-        cookie = entry.cookie();
-      }
-    } while (!page.last());
-    return names;
-  }
-
-  private static void await(String what, BooleanSupplier condition) throws InterruptedException {
-    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - end).as("still waiting for: %s", what).isNegative();
-      TimeUnit.MILLISECONDS.sleep(5);
-    }
-  }
+class LocalDirectoriesTest extends DelegationScript {
+  private final NodeHost a = add();
+  private final NodeHost b = add();
+  private final InodeId directory = mkdir(a, InodeId.ROOT, "d");
 
   @Test
   void aNewDirectoryIsDelegatedToItsMaker() {
-    assertThat(cluster.holder(directory)).isEqualTo(a.id().value());
+    assertThat(holderOf(directory)).isEqualTo(a.id());
   }
 
   @Test
-  void itsNodeNeedsNoServiceThere() throws Exception {
-    a.create(directory, "first", FileType.FILE);
-    cluster.cut();
-    InodeId below = a.create(directory, "below", FileType.DIRECTORY).inode();
-    a.create(below, "x", FileType.FILE);
-    a.metadata.rename(below, Name.of("x"), directory, Name.of("y"), 0);
-    a.metadata.unlink(directory, Name.of("first"));
+  void itsNodeNeedsNoServiceThere() {
+    file(a, directory, "first");
+    Runnable heal = cutService();
+    InodeId below = mkdir(a, directory, "below");
+    file(a, below, "x");
+    a.metadata().rename(below, Name.of("x"), directory, Name.of("y"), 0);
+    a.metadata().unlink(directory, Name.of("first"));
     assertThat(names(a, directory)).containsExactly("below", "y");
-    assertThat(a.metadata.lookup(directory, Name.of("y")).links()).isEqualTo(1);
-    cluster.heal();
+    assertThat(a.metadata().lookup(directory, Name.of("y")).links()).isEqualTo(1);
+    heal.run();
     assertThat(names(b, directory)).containsExactly("below", "y");
     assertThat(names(b, below)).isEmpty();
   }
 
   @Test
   void whoLooksGetsItReturned() {
-    a.create(directory, "x", FileType.FILE);
+    file(a, directory, "x");
     assertThat(names(b, directory)).containsExactly("x");
-    assertThat(cluster.holder(directory)).isZero();
-    b.create(directory, "y", FileType.FILE);
-    a.create(directory, "z", FileType.FILE);
+    assertThat(holderOf(directory)).isEqualTo(NodeId.NONE);
+    file(b, directory, "y");
+    file(a, directory, "z");
     assertThat(names(a, directory)).containsExactly("x", "y", "z");
     assertThat(names(b, directory)).containsExactly("x", "y", "z");
   }
 
   @Test
   void aRenameAcrossReturnsIt() {
-    InodeId x = a.create(directory, "x", FileType.FILE).inode();
-    a.metadata.rename(directory, Name.of("x"), InodeId.ROOT, Name.of("x"), 0);
-    assertThat(a.metadata.lookup(InodeId.ROOT, Name.of("x")).inode()).isEqualTo(x);
+    InodeId x = file(a, directory, "x");
+    a.metadata().rename(directory, Name.of("x"), InodeId.ROOT, Name.of("x"), 0);
+    assertThat(a.metadata().lookup(InodeId.ROOT, Name.of("x")).inode()).isEqualTo(x);
     assertThat(names(a, directory)).isEmpty();
-    assertThat(cluster.holder(directory)).isZero();
+    assertThat(holderOf(directory)).isEqualTo(NodeId.NONE);
   }
 
   /** Otherwise a node that is killed in between would have a file whose bytes seem lost. */
   @Test
-  void aFileHasItsRegionBeforeItIsInTheJournal() throws Exception {
-    a.create(directory, "not-opened", FileType.FILE);
-    cluster.cut(); // so the journal only grows
-    long before = a.journalBytes();
-    InodeId written =
-        a.metadata
-            .create(
-                new NewInode(
-                    directory,
-                    Name.of("written"),
-                    FileType.FILE,
-                    0644,
-                    0,
-                    0,
-                    0,
-                    ByteString.EMPTY,
-                    a.id(),
-                    true,
-                    true))
-            .inode();
-    assertThat(a.regions).containsExactly(Map.entry(written, before));
-    assertThat(a.journalBytes()).isGreaterThan(before);
-    cluster.heal();
+  void aFileHasItsRegionBeforeItIsInTheJournal(@TempDir Path journal) throws IOException {
+    NodeHost node = add(ALWAYS_ASKS);
+    List<Path> files = List.of(journal.resolve("0"), journal.resolve("1"));
+    LongSupplier bytes = () -> files.stream().mapToLong(file -> file.toFile().length()).sum();
+    Map<InodeId, Long> made = new HashMap<>();
+    FakeRegions regions = new FakeRegions();
+    regions.listener = file -> made.put(file, bytes.getAsLong());
+    var service = node.metadata().delegationService();
+    try (var local =
+        new LocalDirectories(service, node.id(), files, null, regions, JournalBackups.NONE)) {
+      node.metadata().delegate(local);
+      InodeId own = mkdir(node, InodeId.ROOT, "own");
+      file(node, own, "not-opened");
+      Runnable heal = cutService(); // so the journal only grows
+      long before = bytes.getAsLong();
+      InodeId written = openFile(node, own, "written", node.id());
+      assertThat(made).containsExactly(Map.entry(written, before));
+      assertThat(bytes.getAsLong()).isGreaterThan(before);
+      heal.run();
+    }
   }
 
   @Test
-  void aKilledNodeLosesNothing() throws Exception {
-    a.create(directory, "first", FileType.FILE);
-    cluster.cut();
+  void aKilledNodeLosesNothing() {
+    file(a, directory, "first");
+    Runnable heal = cutService();
     for (int i = 0; i < 100; i++) {
-      a.create(directory, "x" + i, FileType.FILE);
+      file(a, directory, "x" + i);
     }
-    a.metadata.unlink(directory, Name.of("first"));
-    CompletableFuture<Node> restarted =
-        CompletableFuture.supplyAsync(
-            () -> {
-              try {
-                return a.killAndRestart();
-              } catch (IOException e) {
-                throw new AssertionError(e);
-              }
-            });
-    cluster.heal();
-    a = restarted.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+    a.metadata().unlink(directory, Name.of("first"));
+    a.kill();
+    heal.run();
+    cluster.startAgain(a);
     assertThat(names(b, directory)).hasSize(100).doesNotContain("first").contains("x0", "x99");
     assertThat(names(a, directory)).hasSize(100);
   }
 
   @Test
-  void syncWaitsForTheService() throws Exception {
-    a.create(directory, "first", FileType.FILE);
-    cluster.cut();
-    InodeId x = a.create(directory, "x", FileType.FILE).inode();
-    CompletableFuture<Void> synced = CompletableFuture.runAsync(a.metadata::sync);
-    TimeUnit.MILLISECONDS.sleep(100);
+  void syncWaitsForTheService() {
+    file(a, directory, "first");
+    Runnable heal = cutService();
+    InodeId x = file(a, directory, "x");
+    CompletableFuture<Void> synced = begin(a, a.metadata()::sync);
+    cluster.pass(Duration.ofSeconds(1));
     assertThat(synced).isNotDone();
-    cluster.heal();
-    synced.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
-    assertThat(cluster.replica.<Boolean>read(names -> names.isSettled(x.value()))).isTrue();
+    heal.run();
+    finish(synced);
+    assertThat(cluster.consensus.<Boolean>read(names -> names.isSettled(x.value()))).isTrue();
   }
 
   @Test
-  void aNodeThatRestedAndEndedLeavesItsDirectories() throws Exception {
-    a.create(directory, "x", FileType.FILE);
-    a.close();
+  void aNodeThatRestedAndEndedLeavesItsDirectories() {
+    file(a, directory, "x");
+    a.stop();
     assertThat(names(b, directory)).containsExactly("x");
-    b.metadata.unlink(directory, Name.of("x"));
-    b.metadata.rmdir(InodeId.ROOT, Name.of("d"));
-    assertThatThrownBy(() -> b.metadata.lookup(InodeId.ROOT, Name.of("d")))
+    b.metadata().unlink(directory, Name.of("x"));
+    b.metadata().rmdir(InodeId.ROOT, Name.of("d"));
+    assertThatThrownBy(() -> b.metadata().lookup(InodeId.ROOT, Name.of("d")))
         .isInstanceOfSatisfying(
             FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOENT));
   }
 
   @Test
-  void whatALostLeaseTookIsAskedForAgain() throws Exception {
-    a.create(directory, "x", FileType.FILE);
-    a.metadata.sync();
-    await("the rest", () -> cluster.isIdle(a));
-    cluster.cut();
-    TimeUnit.SECONDS.sleep(3); // longer than the lease
-    cluster.heal();
-    await("the loss", () -> cluster.holder(directory) == 0);
-    b.create(directory, "y", FileType.FILE);
+  void whatALostLeaseTookIsAskedForAgain() {
+    file(a, directory, "x");
+    a.metadata().sync();
+    awaitIdle(a);
+    Runnable heal = cluster.network.isolate(a.name);
+    cluster.eventually(() -> assertThat(b.metadata().isAlive(a.id())).isFalse());
+    heal.run();
+    cluster.eventually(() -> assertThat(holderOf(directory)).isEqualTo(NodeId.NONE));
+    file(b, directory, "y");
     assertThat(names(a, directory)).containsExactly("x", "y");
-    a.create(directory, "z", FileType.FILE);
+    file(a, directory, "z");
     assertThat(names(b, directory)).containsExactly("x", "y", "z");
   }
 
-  /** Two changes of an existing directory let the node have it. */
-  private static void acquire(Node node, InodeId directory) throws InterruptedException {
-    for (int i = 0; i < 2; i++) {
-      node.create(directory, "passing", FileType.FILE);
-      node.metadata.unlink(directory, Name.of("passing"));
-      TimeUnit.MILLISECONDS.sleep(20); // longer than a returned directory stays with the service
-    }
-    node.create(directory, "passing", FileType.FILE);
-    node.metadata.unlink(directory, Name.of("passing"));
-  }
-
   @Test
-  void anExistingDirectoryComesWithWhatIsInIt() throws Exception {
-    InodeId below = a.create(directory, "below", FileType.DIRECTORY).inode();
-    InodeId x = a.create(below, "x", FileType.FILE).inode();
-    a.metadata.setXattr(x, new byte[] {'u', '.', 'a'}, new byte[] {7}, 0);
+  void anExistingDirectoryComesWithWhatIsInIt() {
+    InodeId below = mkdir(a, directory, "below");
+    InodeId x = file(a, below, "x");
+    a.metadata().setXattr(x, new byte[] {'u', '.', 'a'}, new byte[] {7}, 0);
     assertThat(names(b, directory)).containsExactly("below");
     assertThat(names(b, below)).containsExactly("x");
     acquire(b, directory);
-    assertThat(cluster.holder(directory)).isEqualTo(b.id().value());
-    assertThat(cluster.holder(x)).isEqualTo(b.id().value());
-    cluster.cut();
+    assertThat(holderOf(directory)).isEqualTo(b.id());
+    assertThat(holderOf(x)).isEqualTo(b.id());
+    Runnable heal = cutService();
     assertThat(names(b, directory)).containsExactly("below");
-    assertThat(b.metadata.xattr(x, new byte[] {'u', '.', 'a'})).containsExactly(7);
-    b.metadata.rename(below, Name.of("x"), directory, Name.of("y"), 0);
-    b.metadata.rmdir(directory, Name.of("below"));
-    cluster.heal();
-    assertThat(a.metadata.attributes(x)).isEqualTo(b.metadata.attributes(x));
+    assertThat(b.metadata().xattr(x, new byte[] {'u', '.', 'a'})).containsExactly(7);
+    b.metadata().rename(below, Name.of("x"), directory, Name.of("y"), 0);
+    b.metadata().rmdir(directory, Name.of("below"));
+    heal.run();
+    assertThat(a.metadata().attributes(x)).isEqualTo(b.metadata().attributes(x));
     assertThat(names(a, directory)).containsExactly("y");
   }
 
   @Test
-  void changesOfFilesCountForTheirDirectory() throws Exception {
-    a.create(directory, "x", FileType.FILE);
-    a.create(directory, "y", FileType.FILE);
+  void changesOfFilesCountForTheirDirectory() {
+    file(a, directory, "x");
+    file(a, directory, "y");
     names(b, directory);
-    TimeUnit.MILLISECONDS.sleep(20); // longer than a returned directory stays with the service
+    cluster.pass(PAUSE.multipliedBy(20));
     for (String name : List.of("x", "y", "x", "y")) {
-      InodeId file = b.metadata.lookup(directory, Name.of(name)).inode();
-      b.metadata.setAttributes(file, new AttributeChange(0700, null, null, null, null, null));
+      InodeId file = b.metadata().lookup(directory, Name.of(name)).inode();
+      b.metadata().setAttributes(file, new AttributeChange(0700, null, null, null, null, null));
     }
-    assertThat(cluster.holder(directory)).isEqualTo(b.id().value());
-    assertThat(a.metadata.lookup(directory, Name.of("y")).mode()).isEqualTo(0700);
+    assertThat(holderOf(directory)).isEqualTo(b.id());
+    assertThat(a.metadata().lookup(directory, Name.of("y")).mode()).isEqualTo(0700);
   }
 
   /** They are returned before, because the service needs their state. */
   @Test
-  void aDirectoryIsAcquiredAlthoughTheNodeHasPartsOfIt() throws Exception {
+  void aDirectoryIsAcquiredAlthoughTheNodeHasPartsOfIt() {
     names(b, directory);
-    a.create(directory, "one", FileType.DIRECTORY);
-    InodeId two = a.create(directory, "two", FileType.DIRECTORY).inode();
-    a.create(two, "x", FileType.FILE);
+    mkdir(a, directory, "one");
+    InodeId two = mkdir(a, directory, "two");
+    file(a, two, "x");
     acquire(a, directory);
-    assertThat(cluster.holder(directory)).isEqualTo(a.id().value());
+    assertThat(holderOf(directory)).isEqualTo(a.id());
     assertThat(names(a, two)).containsExactly("x");
     assertThat(names(b, directory)).containsExactly("one", "two");
     assertThat(names(b, two)).containsExactly("x");
@@ -264,85 +201,115 @@ class LocalDirectoriesTest {
 
   /** If this host is lost, the service still has the name, and so the file needs its bytes. */
   @Test
-  void anotherHomeHearsOfARemovalFromTheService() throws Exception {
-    InodeId x = a.create(directory, "x", FileType.FILE).inode();
+  void anotherHomeHearsOfARemovalFromTheService() {
+    InodeId x = file(a, directory, "x");
     names(b, directory);
     acquire(b, directory);
-    assertThat(b.metadata.unlink(directory, Name.of("x"))).isEqualTo(Metadata.Removal.NOTHING);
-    b.metadata.sync();
-    assertThat(cluster.replica.<List<Long>>read(names -> names.inodes().dead(a.id().value(), 9)))
+    assertThat(b.metadata().unlink(directory, Name.of("x"))).isEqualTo(Metadata.Removal.NOTHING);
+    b.metadata().sync();
+    assertThat(cluster.consensus.<List<Long>>read(names -> names.inodes().dead(a.id().value(), 9)))
         .contains(x.value());
   }
 
   @Test
-  void theServiceKnowsWhoWritesAFileOfAnotherHome() throws Exception {
-    InodeId x = a.create(directory, "x", FileType.FILE).inode();
+  void theServiceKnowsWhoWritesAFileOfAnotherHome() {
+    InodeId x = file(a, directory, "x");
     names(b, directory);
     acquire(b, directory);
-    b.metadata.open(x, true);
-    assertThat(cluster.replica.<Boolean>read(names -> names.isSettled(x.value()))).isFalse();
+    b.metadata().open(x, true);
+    assertThat(cluster.consensus.<Boolean>read(names -> names.isSettled(x.value()))).isFalse();
   }
 
   /** Otherwise its home would have bytes of a file that the service never hears of. */
   @Test
   void theServiceKnowsANewFileOfAnotherHomeBeforeItIsUsed() {
-    NewInode file =
-        new NewInode(
-            directory,
-            Name.of("x"),
-            FileType.FILE,
-            0644,
-            0,
-            0,
-            0,
-            ByteString.EMPTY,
-            b.id(),
-            true,
-            true);
-    int before = cluster.replica.<Integer>read(names -> names.inodes().count());
-    InodeId x = a.metadata.create(file).inode();
-    assertThat(cluster.holder(directory)).isEqualTo(a.id().value());
-    assertThat(cluster.replica.<Integer>read(names -> names.inodes().count()))
+    int before = cluster.consensus.<Integer>read(names -> names.inodes().count());
+    InodeId x = openFile(a, directory, "x", b.id());
+    assertThat(holderOf(directory)).isEqualTo(a.id());
+    assertThat(cluster.consensus.<Integer>read(names -> names.inodes().count()))
         .isGreaterThan(before);
-    assertThat(cluster.replica.<Boolean>read(names -> names.isSettled(x.value()))).isFalse();
-    assertThat(a.regions).isEmpty();
+    assertThat(cluster.consensus.<Boolean>read(names -> names.isSettled(x.value()))).isFalse();
+    assertThat(a.lent().findOrNull(x)).isNull();
   }
 
   /** It leaves with any directory. */
   @Test
-  void anOpenFileWithoutANameIsReturned() throws Exception {
-    InodeId x = a.create(directory, "x", FileType.FILE).inode();
+  void anOpenFileWithoutANameIsReturned() {
+    InodeId x = file(a, directory, "x");
     names(b, directory);
     acquire(b, directory);
-    b.metadata.open(x, false);
-    b.metadata.unlink(directory, Name.of("x"));
-    b.metadata.rmdir(InodeId.ROOT, Name.of("d"));
-    b.metadata.sync();
-    assertThat(a.metadata.attributes(x).links()).isZero();
+    b.metadata().open(x, false);
+    b.metadata().unlink(directory, Name.of("x"));
+    b.metadata().rmdir(InodeId.ROOT, Name.of("d"));
+    b.metadata().sync();
+    assertThat(a.metadata().attributes(x).links()).isZero();
   }
 
   @Test
-  void aKilledNodeLosesNothingInAnAcquiredDirectory() throws Exception {
-    a.create(directory, "x", FileType.FILE);
+  void aKilledNodeLosesNothingInAnAcquiredDirectory() {
+    file(a, directory, "x");
     names(b, directory);
     acquire(b, directory);
-    b.create(directory, "y", FileType.FILE);
-    b.metadata.unlink(directory, Name.of("x"));
-    b = b.killAndRestart();
+    file(b, directory, "y");
+    b.metadata().unlink(directory, Name.of("x"));
+    b.kill();
+    cluster.startAgain(b);
     assertThat(names(a, directory)).containsExactly("y");
     assertThat(names(b, directory)).containsExactly("y");
   }
 
-  /** The service heard of the open, and closed the file before the journal did. */
-  @Test
-  void theHomeIsAskedForTheSizeOfWhatAKilledNodeWrote() throws Exception {
-    InodeId x = a.create(directory, "x", FileType.FILE).inode();
+  /** Node b removes a file of node a, and is killed before the service hears of that. */
+  private void removeAFileOfAnotherHomeAndDie() {
+    for (String name : List.of("kept", "removed")) {
+      new Files(a.files()).make(directory, name, "text of " + name);
+    }
+    a.files().sync();
     names(b, directory);
     acquire(b, directory);
-    b.metadata.open(x, true);
-    b.metadata.close(x, new RegionStat(48, 48, Instant.EPOCH, Instant.EPOCH));
-    b = b.killAndRestart();
-    Attributes found = a.metadata.lookup(directory, Name.of("x"));
+    b.files().sync();
+    Runnable heal = cluster.network.drop(call -> call.request().getOperation().hasDelegated());
+    b.files().unlink(directory, Name.of("removed"));
+    cluster.pass(Duration.ofSeconds(1));
+    b.kill();
+    heal.run();
+  }
+
+  private void assertOnlyFiles(NodeHost node, String... expected) {
+    assertThat(names(node, directory)).containsExactly(expected);
+    for (String name : expected) {
+      InodeId file = node.files().inodeOf(directory, Name.of(name));
+      assertThat(new Files(node.files()).content(file)).isEqualTo("text of " + name);
+    }
+  }
+
+  @Test
+  void aKilledNodeHasRemovedAFileOfAnotherHome() {
+    removeAFileOfAnotherHomeAndDie();
+    cluster.startAgain(b);
+    assertOnlyFiles(a, "kept");
+    assertOnlyFiles(b, "kept");
+  }
+
+  @Test
+  void aLostHostTakesNoBytesOfAnother() {
+    removeAFileOfAnotherHomeAndDie();
+    assertThatThrownBy(() -> names(a, directory)).hasMessageContaining("EIO");
+    a.metadata().release(b.id());
+    assertOnlyFiles(a, "kept", "removed");
+  }
+
+  /** The service heard of the open, and closed the file before the journal did. */
+  @Test
+  void theHomeIsAskedForTheSizeOfWhatAKilledNodeWrote() {
+    InodeId x = file(a, directory, "x");
+    names(b, directory);
+    acquire(b, directory);
+    b.metadata().open(x, true);
+    resize(a, x, 48);
+    b.metadata().close(x, new RegionStat(48, 48, Instant.EPOCH, Instant.EPOCH));
+    b.kill();
+    cluster.startAgain(b);
+    Attributes found = a.metadata().lookup(directory, Name.of("x"));
     assertThat(found.atHome() || found.size() == 48).as(found.toString()).isTrue();
   }
 }

@@ -4,10 +4,6 @@ import static io.regionfs.model.InodeId.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.delegation.FillingLog.Room;
-import io.regionfs.fs.EndlessLease;
-import io.regionfs.fs.FakeRegions;
-import io.regionfs.fs.FsOptions;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fs.RegionFileSystem;
@@ -17,27 +13,20 @@ import io.regionfs.model.Exporter;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.time.Duration;
+import io.regionfs.simulation.Consensus.Room;
+import io.regionfs.simulation.NodeHost;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
-/** File systems of several nodes that open files under leases, with the service in one process. */
+/** File systems of several nodes that open files under leases. */
 @SuppressWarnings("MustBeClosedChecker") // closed by the test or with the file system
-class OpensUnderLeasesTest {
+class OpensUnderLeasesTest extends DelegationScript {
   private static final int O_RDONLY = 0;
   private static final int O_RDWR = 2;
   private static final Caller CALLER = new Caller(0, 0, 42);
@@ -46,59 +35,40 @@ class OpensUnderLeasesTest {
   private static final byte[] XATTR = {'u', 's', 'e', 'r', '.', 'x'};
   private static final int STEPS = Integer.getInteger("regionfs.opens.steps", 1000);
 
-  /** It is renewed once a second. */
-  private static final Duration LEASE = Duration.ofSeconds(16);
+  private final NodeHost readerNode = add(ALWAYS_ASKS);
+  private final RegionFileSystem reader = readerNode.files();
+  private final RegionFileSystem other = add(ALWAYS_ASKS).files();
+  private final InodeId file = other.makeFile(ROOT, NAME, 0644, CALLER).inode();
 
-  private final FakeRegions regions = new FakeRegions();
-  private final List<RegionFileSystem> systems = new ArrayList<>();
-  private final DelegatingCluster cluster;
-  private final DelegatingCluster.Node readerNode;
-  private final RegionFileSystem reader;
-  private final RegionFileSystem other;
-  private final InodeId file;
-
-  OpensUnderLeasesTest(@TempDir Path journals) throws IOException {
-    cluster = new DelegatingCluster(journals, LEASE);
-    readerNode = cluster.node("reader", false);
-    reader = fileSystem(readerNode);
-    other = fileSystem(cluster.node("other", false));
-    file = other.makeFile(ROOT, NAME, 0644, CALLER).inode();
-  }
-
-  private RegionFileSystem fileSystem(DelegatingCluster.Node node) {
-    FsOptions options = new FsOptions("fake", false);
-    RegionFileSystem made =
-        new RegionFileSystem(node.metadata, regions, node.id(), options, EndlessLease.HELD);
-    systems.add(made);
-    return made;
-  }
-
-  @AfterEach
-  void close() {
-    cluster.log.room = Room.PLENTY;
-    systems.forEach(RegionFileSystem::close);
-    cluster.close();
-  }
-
+  /** Except those that follow renewals at any time. */
   private long commits() {
-    return cluster.log.proposals.get();
+    return cluster.consensus.log().stream().filter(one -> !one.getOperation().hasDropped()).count();
+  }
+
+  private void elect() {
+    cluster.consensus.elect();
+    cluster.await(cluster.consensus::hasLeader, () -> "nobody leads");
+  }
+
+  private void await(BooleanSupplier condition) {
+    cluster.eventually(() -> assertThat(condition.getAsBoolean()).isTrue());
   }
 
   private boolean exists(InodeId inode) {
     Query query = Query.newBuilder().setAttributesOf(inode.value()).build();
-    return cluster.replica.read(names -> names.query(query)).getErrno() == 0;
+    return cluster.consensus.read(names -> names.query(query)).getErrno() == 0;
   }
 
-  private static void lease(RegionFileSystem system, InodeId inode) {
+  private void lease(RegionFileSystem system, InodeId inode) {
     await(() -> system.attributes(inode) != null && system.leasedNanos(inode) > 0);
   }
 
   /** Opens the file, and checks that the service does not hear of it. */
   private OpenFile openSilently(RegionFileSystem system, InodeId inode) {
     lease(system, inode);
-    int calls = cluster.calls.get();
+    calls.clear();
     OpenFile open = system.open(inode, O_RDONLY, CALLER);
-    assertThat(cluster.calls).hasValue(calls);
+    assertThat(calls).isEmpty();
     return open;
   }
 
@@ -112,23 +82,15 @@ class OpensUnderLeasesTest {
     await(() -> !exists(file));
   }
 
-  private static void await(BooleanSupplier condition) {
-    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - end).as("waited too long").isNegative();
-      LockSupport.parkNanos(1_000_000);
-    }
-  }
-
   @Test
   void anOpenAndCloseCostNoCallAndNoCommit() {
     lease(reader, file);
-    int calls = cluster.calls.get();
+    calls.clear();
     long commits = commits();
     for (int i = 0; i < 100; i++) {
       reader.open(file, O_RDONLY, CALLER).close();
     }
-    assertThat(cluster.calls).hasValue(calls);
+    assertThat(calls).isEmpty();
     assertThat(commits()).isEqualTo(commits);
     assertThat(reader.openInodes()).isZero();
   }
@@ -183,7 +145,7 @@ class OpensUnderLeasesTest {
   @Test
   void aNewLeaderHearsOfTheOpen() {
     OpenFile open = openSilently(reader, file);
-    cluster.log.elect();
+    elect();
     other.unlink(ROOT, NAME);
     assertLivesUntilClosed(open);
   }
@@ -191,12 +153,12 @@ class OpensUnderLeasesTest {
   @Test
   void anOpenThatAFullLogCouldNotTakeReachesTheNextLeader() {
     OpenFile open = openSilently(reader, file);
-    cluster.log.room = Room.NONE;
+    cluster.consensus.setRoom(Room.NONE);
     assertThatThrownBy(() -> other.unlink(ROOT, NAME)).hasMessageContaining("ENOSPC");
-    cluster.log.room = Room.RESERVE;
-    cluster.log.elect();
+    cluster.consensus.setRoom(Room.RESERVE);
+    elect();
     other.unlink(ROOT, NAME);
-    cluster.log.room = Room.PLENTY;
+    cluster.consensus.setRoom(Room.PLENTY);
     assertLivesUntilClosed(open);
   }
 
@@ -222,9 +184,9 @@ class OpensUnderLeasesTest {
 
   @Test
   void aFileThatHasEndedWithItsProcessIsStale() {
-    readerNode.metadata.setExporter(file, new Exporter(1, 1));
+    readerNode.metadata().setExporter(file, new Exporter(1, 1));
     OpenFile open = openSilently(other, file);
-    readerNode.metadata.endExport(file);
+    readerNode.metadata().endExport(file);
     assertThat(other.attributes(file).links()).isZero();
     assertThatThrownBy(() -> reader.open(file, O_RDONLY, CALLER)).hasMessageContaining("ESTALE");
     open.close();
@@ -233,35 +195,35 @@ class OpensUnderLeasesTest {
 
   @Test
   void anOpenThatNoProgramHasIsClosedAfterARenewal() {
-    readerNode.metadata.open(file, false);
+    readerNode.metadata().open(file, false);
     other.unlink(ROOT, NAME);
     await(() -> !exists(file) && reader.openInodes() == 0);
   }
 
   @Test
-  void aDirectoryIsNotDelegatedWhileAnotherNodeReadsInIt() throws IOException {
+  void aDirectoryIsNotDelegatedWhileAnotherNodeReadsInIt() {
     InodeId directory = other.makeDirectory(ROOT, OTHER, 0755, CALLER).inode();
     other.rename(ROOT, NAME, directory, NAME, 0);
     OpenFile open = openSilently(reader, file);
-    RegionFileSystem worker = fileSystem(cluster.node("worker", true));
+    RegionFileSystem worker = add().files();
     for (int i = 0; i < 100; i++) {
       worker.makeFile(directory, Name.of("made" + i), 0644, CALLER);
     }
-    assertThat(cluster.holder(directory)).isZero();
+    assertThat(holderOf(directory)).isEqualTo(NodeId.NONE);
     worker.unlink(directory, NAME);
     assertLivesUntilClosed(open);
   }
 
   @Test
-  void anOpenGoesWithItsDirectoryToTheReader() throws IOException {
+  void anOpenGoesWithItsDirectoryToTheReader() {
     InodeId directory = other.makeDirectory(ROOT, OTHER, 0755, CALLER).inode();
     other.rename(ROOT, NAME, directory, NAME, 0);
-    RegionFileSystem worker = fileSystem(cluster.node("worker", true));
+    RegionFileSystem worker = add().files();
     OpenFile open = openSilently(worker, file);
-    for (int i = 0; i < 100_000 && cluster.holder(directory) == 0; i++) {
+    for (int i = 0; i < 100_000 && holderOf(directory).equals(NodeId.NONE); i++) {
       worker.makeFile(directory, Name.of("made" + i), 0644, CALLER);
     }
-    assertThat(cluster.holder(directory)).isNotZero();
+    assertThat(holderOf(directory)).isNotEqualTo(NodeId.NONE);
     worker.unlink(directory, NAME);
     assertThat(worker.attributes(file).links()).isZero();
     open.close();
@@ -270,18 +232,18 @@ class OpensUnderLeasesTest {
   }
 
   @Test
-  void inADelegatedDirectoryAnOpenIsNoCommandUntilItIsNeeded() throws IOException {
-    DelegatingCluster.Node node = cluster.node("worker", true);
-    RegionFileSystem worker = fileSystem(node);
+  void inADelegatedDirectoryAnOpenIsNoCommandUntilItIsNeeded() {
+    NodeHost node = add();
+    RegionFileSystem worker = node.files();
     InodeId directory = worker.makeDirectory(ROOT, OTHER, 0755, CALLER).inode();
     InodeId first = worker.makeFile(directory, NAME, 0644, CALLER).inode();
     InodeId second = worker.makeFile(directory, OTHER, 0644, CALLER).inode();
     worker.sync();
-    await(() -> cluster.isIdle(node));
-    int calls = cluster.calls.get();
+    awaitIdle(node);
+    calls.clear();
     worker.open(first, O_RDONLY, CALLER).close();
     worker.sync();
-    assertThat(cluster.calls).hasValue(calls);
+    assertThat(calls).isEmpty();
     try (OpenFile removedHere = openSilently(worker, first);
         OpenFile removedThere = openSilently(worker, second)) {
       worker.unlink(directory, NAME);
@@ -295,12 +257,15 @@ class OpensUnderLeasesTest {
   }
 
   @Test
-  void anOlderServiceIsToldOfEveryOpen() throws IOException {
+  void anOlderServiceIsToldOfEveryOpen() {
     OpenFile open = openSilently(reader, file);
     long commits = commits();
-    cluster.replies = OpensUnderLeasesTest::ofOlderService;
+    var unused =
+        cluster.network.intercept(
+            (call, responder, next) ->
+                next.handle(call.request(), reply -> responder.reply(ofOlderService(reply))));
     await(() -> commits() > commits);
-    RegionFileSystem late = fileSystem(cluster.node("late", false));
+    RegionFileSystem late = add(ALWAYS_ASKS).files();
     lease(late, file);
     long before = commits();
     late.open(file, O_RDONLY, CALLER).close();
@@ -318,40 +283,29 @@ class OpensUnderLeasesTest {
 
   /** Threads of three nodes open, remove and replace the same files, while leaders change. */
   @Test
-  void noOpenFileDisappearsAndNoClosedOneStays() throws Exception {
-    long seed = Long.getLong("regionfs.opens.seed", System.nanoTime());
-    System.out.println("OpensUnderLeasesTest seed " + seed);
+  void noOpenFileDisappearsAndNoClosedOneStays() {
     List<InodeId> directories = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
       directories.add(other.makeDirectory(ROOT, Name.of("d" + i), 0755, CALLER).inode());
     }
-    int inodes = cluster.replica.read(names -> names.inodes().count());
-    List<RegionFileSystem> nodes =
-        List.of(reader, fileSystem(cluster.node("a", true)), fileSystem(cluster.node("b", true)));
-    ExecutorService threads = Executors.newCachedThreadPool();
-    try {
-      List<Future<?>> running = new ArrayList<>();
-      for (int i = 0; i < 2 * nodes.size(); i++) {
-        Program program =
-            new Program(
-                nodes.get(i % nodes.size()), directories, i % nodes.size(), new Random(seed + i));
-        Runnable sometimes = i == 0 ? cluster.log::elect : () -> {};
-        running.add(threads.submit(() -> program.run(sometimes)));
-      }
-      for (Future<?> one : running) {
-        one.get(5, TimeUnit.MINUTES);
-      }
-    } finally {
-      threads.shutdownNow();
+    int inodes = cluster.consensus.read(names -> names.inodes().count());
+    List<RegionFileSystem> nodes = List.of(reader, add().files(), add().files());
+    List<Runnable> threads = new ArrayList<>();
+    for (int i = 0; i < 2 * nodes.size(); i++) {
+      int node = i % nodes.size();
+      Program program = new Program(nodes.get(node), directories, node, new Random(SEED + i));
+      Runnable sometimes = i == 0 ? cluster.consensus::elect : () -> {};
+      threads.add(() -> program.run(sometimes));
     }
+    cluster.inParallel(threads);
     for (InodeId directory : directories) {
       readerNode
-          .metadata
+          .metadata()
           .list(directory, 0)
           .entries()
           .forEach(e -> other.unlink(directory, e.name()));
     }
-    await(() -> cluster.replica.read(names -> names.inodes().count()) == inodes);
+    await(() -> cluster.consensus.read(names -> names.inodes().count()) == inodes);
     await(() -> nodes.stream().allMatch(node -> node.openInodes() == 0));
   }
 

@@ -2,10 +2,7 @@ package io.regionfs.delegation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
-import io.regionfs.delegation.DelegatingCluster.Node;
 import io.regionfs.meta.Metadata;
-import io.regionfs.meta.NewInode;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Errno;
@@ -14,36 +11,29 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.RegionStat;
-import java.io.IOException;
-import java.nio.file.Path;
+import io.regionfs.simulation.NodeHost;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Threads of several nodes change the same directories at the same time, and directories go from
  * node to node. Each thread has names of its own, so it knows what must be there.
  */
-class SharedDirectoriesTest {
+class SharedDirectoriesTest extends DelegationScript {
   private static final int CALLS = Integer.getInteger("regionfs.shared.calls", 1_000);
   private static final int NODES = 3;
   private static final int THREADS_PER_NODE = 3;
   private static final int DIRECTORIES = 5;
-  private static final long PATIENCE_SECONDS = 120;
-
-  private final long seed = Long.getLong("regionfs.shared.seed", System.nanoTime());
 
   /** One thread with the files that it has made. */
-  private record Worker(String name, List<Node> nodes, List<InodeId> directories, Random random) {
+  private record Worker(
+      String name, List<NodeHost> nodes, List<InodeId> directories, Random random) {
     private static final int NAMES = 4;
     private static final int TURN = 100;
 
@@ -60,7 +50,7 @@ class SharedDirectoriesTest {
       return files;
     }
 
-    private String file() {
+    private String anyName() {
       return name + "-" + random.nextInt(NAMES);
     }
 
@@ -69,58 +59,43 @@ class SharedDirectoriesTest {
     }
 
     private void change(InodeId directory, Map<String, InodeId> files) {
-      String file = file();
+      String file = anyName();
       String key = key(directory, file);
       InodeId known = files.get(key);
       if (known == null) {
         files.put(
             key,
-            random.nextBoolean()
-                ? write(directory, file)
-                : nodes.get(0).create(directory, file, FileType.FILE).inode());
+            random.nextBoolean() ? write(directory, file) : file(nodes.get(0), directory, file));
         return;
       }
-      String other = file();
+      String other = anyName();
       InodeId target = random.nextInt(TURN) == 0 ? directories.get(0) : directory;
       if (random.nextInt(4) == 0 && !files.containsKey(key(target, other))) {
-        nodes.get(0).metadata.rename(directory, Name.of(file), target, Name.of(other), 0);
+        nodes.get(0).metadata().rename(directory, Name.of(file), target, Name.of(other), 0);
         files.put(key(target, other), known);
       } else {
-        nodes.get(0).metadata.unlink(directory, Name.of(file));
+        nodes.get(0).metadata().unlink(directory, Name.of(file));
       }
       files.remove(key);
     }
 
     /** Makes a file as a mount does, under partial leases, and sometimes changes it meanwhile. */
     private InodeId write(InodeId directory, String file) {
-      Metadata own = nodes.get(0).metadata;
+      Metadata own = nodes.get(0).metadata();
       assertThat(own.permissions(directory).type()).isEqualTo(FileType.DIRECTORY);
-      InodeId made =
-          own.create(
-                  new NewInode(
-                      directory,
-                      Name.of(file),
-                      FileType.FILE,
-                      0644,
-                      0,
-                      7,
-                      8,
-                      ByteString.EMPTY,
-                      nodes.get(0).id(),
-                      true,
-                      true))
-              .inode();
+      InodeId made = openFile(nodes.get(0), directory, file, nodes.get(0).id());
       if (random.nextInt(TURN / 4) == 0) {
         AttributeChange change =
             new AttributeChange(0600, null, null, null, null, null, Kill.NOTHING);
         nodes
             .get(1)
-            .metadata
-            .setAttributes(nodes.get(1).metadata.lookup(directory, Name.of(file)).inode(), change);
+            .metadata()
+            .setAttributes(
+                nodes.get(1).metadata().lookup(directory, Name.of(file)).inode(), change);
         assertThat(own.attributes(made).mode()).as("mode of %s", file).isEqualTo(0600);
       }
       assertThat(own.attributes(made).atHome()).isTrue();
-      Instant now = Instant.now();
+      Instant now = nodes.get(0).process().timeOfDay();
       own.closeAll(List.of(new Metadata.Closing(made, new RegionStat(5, 4096, now, now))));
       assertThat(own.attributes(made).size()).as("size of %s", file).isEqualTo(5);
       return made;
@@ -128,16 +103,16 @@ class SharedDirectoriesTest {
 
     /** Looks at one file, mostly from the node of this thread. */
     private void check(InodeId directory, Map<String, InodeId> files) {
-      Node node = nodes.get(random.nextInt(TURN) == 0 ? 1 : 0);
-      String file = file();
+      NodeHost node = nodes.get(random.nextInt(TURN) == 0 ? 1 : 0);
+      String file = anyName();
       assertThat(find(node, directory, file))
           .as("%s in %s at node %s", file, directory, node.id())
           .isEqualTo(files.getOrDefault(key(directory, file), InodeId.ROOT));
     }
 
-    private static InodeId find(Node node, InodeId directory, String file) {
+    private static InodeId find(NodeHost node, InodeId directory, String file) {
       try {
-        return node.metadata.lookup(directory, Name.of(file)).inode();
+        return node.metadata().lookup(directory, Name.of(file)).inode();
       } catch (FsException e) {
         assertThat(e.errno()).isEqualTo(Errno.ENOENT);
         return InodeId.ROOT;
@@ -146,54 +121,37 @@ class SharedDirectoriesTest {
   }
 
   @Test
-  void nothingIsLostOrSeenLate(@TempDir Path journals) throws Exception {
-    System.out.println("SharedDirectoriesTest: seed " + seed);
-    ExecutorService threads = Executors.newCachedThreadPool();
-    try (DelegatingCluster cluster =
-        new DelegatingCluster(journals, DelegatingCluster.LONG_LEASE)) {
-      List<Node> nodes = nodes(cluster);
-      List<InodeId> directories = directories(nodes.get(0));
-      List<Future<Map<String, InodeId>>> results = new ArrayList<>();
-      for (int i = 0; i < NODES * THREADS_PER_NODE; i++) {
-        List<Node> seen = List.of(nodes.get(i % NODES), nodes.get((i + 1) % NODES));
-        Worker worker = new Worker("w" + i, seen, directories, new Random(seed + i));
-        results.add(threads.submit(() -> worker.run(CALLS)));
-      }
-      Map<String, InodeId> expected = new HashMap<>();
-      for (Future<Map<String, InodeId>> result : results) {
-        expected.putAll(result.get(PATIENCE_SECONDS, TimeUnit.SECONDS));
-      }
-      for (Node node : nodes) {
-        assertThat(all(node, directories)).as("seed %d", seed).isEqualTo(expected);
-      }
-    } finally {
-      threads.shutdownNow();
+  void nothingIsLostOrSeenLate() {
+    List<NodeHost> nodes = Stream.generate(this::add).limit(NODES).toList();
+    List<InodeId> directories = directories(nodes.get(0));
+    Map<String, InodeId> expected = new HashMap<>();
+    List<Runnable> threads = new ArrayList<>();
+    for (int i = 0; i < NODES * THREADS_PER_NODE; i++) {
+      List<NodeHost> seen = List.of(nodes.get(i % NODES), nodes.get((i + 1) % NODES));
+      Worker worker = new Worker("w" + i, seen, directories, new Random(SEED + i));
+      threads.add(() -> expected.putAll(worker.run(CALLS)));
     }
-  }
-
-  private static List<Node> nodes(DelegatingCluster cluster) throws IOException {
-    List<Node> nodes = new ArrayList<>();
-    for (int i = 0; i < NODES; i++) {
-      nodes.add(cluster.node("n" + i, true));
+    cluster.inParallel(threads);
+    for (NodeHost node : nodes) {
+      assertThat(all(node, directories)).isEqualTo(expected);
     }
-    return nodes;
   }
 
   /** Some of them below others. */
-  private static List<InodeId> directories(Node node) {
+  private static List<InodeId> directories(NodeHost node) {
     List<InodeId> directories = new ArrayList<>();
     for (int i = 0; i < DIRECTORIES; i++) {
       InodeId parent = i < 2 ? InodeId.ROOT : directories.get(i - 2);
-      directories.add(node.create(parent, "d" + i, FileType.DIRECTORY).inode());
+      directories.add(mkdir(node, parent, "d" + i));
     }
-    node.metadata.sync(); // the others ask by number
+    node.metadata().sync(); // the others ask by number
     return directories;
   }
 
-  private static Map<String, InodeId> all(Node node, List<InodeId> directories) {
+  private static Map<String, InodeId> all(NodeHost node, List<InodeId> directories) {
     Map<String, InodeId> all = new HashMap<>();
     for (InodeId directory : directories) {
-      for (Metadata.Entry entry : node.metadata.list(directory, 0).entries()) {
+      for (Metadata.Entry entry : node.metadata().list(directory, 0).entries()) {
         if (entry.type() == FileType.FILE) {
           all.put(directory + "/" + entry.name(), entry.inode());
         }

@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** The memory of a cluster as arrays, shared by all nodes of a test. */
@@ -37,12 +36,6 @@ public final class FakeRegions implements Regions {
 
   /** Homes that are lost. */
   final Set<NodeId> lost = ConcurrentHashMap.newKeySet();
-
-  /** The files that were read together, one entry for each call. */
-  final List<List<InodeId>> together = new CopyOnWriteArrayList<>();
-
-  /** Runs while the answer to such a call is on its way. */
-  volatile Runnable whileSent = () -> {};
 
   /** Runs during each write. */
   public volatile Runnable whileWritten = () -> {};
@@ -92,7 +85,6 @@ public final class FakeRegions implements Regions {
 
   @Override
   public Map<InodeId, byte[]> readSmall(List<InodeId> files, NodeId home) {
-    together.add(files);
     Map<InodeId, byte[]> found = new HashMap<>();
     for (InodeId file : files) {
       Bytes known = bytes.get(file);
@@ -100,7 +92,6 @@ public final class FakeRegions implements Regions {
         found.put(file, known.read(0, Integer.MAX_VALUE));
       }
     }
-    whileSent.run();
     return found;
   }
 

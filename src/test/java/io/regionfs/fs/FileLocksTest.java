@@ -8,10 +8,12 @@ import static org.junit.jupiter.params.provider.Arguments.arguments;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.FileSystem.ForgetListener;
 import io.regionfs.fs.LockRequest.Kind;
+import io.regionfs.fs.WatchedMetadata.Trap;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,6 +35,7 @@ class FileLocksTest {
   private static final long DEADLINE_SECONDS = 60;
 
   private final TestService service;
+  private final WatchedMetadata watched;
   private final RegionFileSystem one;
   private final RegionFileSystem two;
   private final Files files;
@@ -46,12 +49,25 @@ class FileLocksTest {
 
   FileLocksTest() throws IOException {
     service = new TestService(new LocalTransport());
+    watched = new WatchedMetadata(service.metadata(1));
     FsOptions options = new FsOptions("by hand", true);
     NodeLease lease = new NodeLease(() -> true, lostLeases::get, () -> lostBeforeJoin.getAsLong());
-    one = new RegionFileSystem(service.metadata(1), regions, service.id(1), options, lease);
+    one =
+        new RegionFileSystem(
+            SystemEnvironment.ofProcess(),
+            watched.metadata(),
+            regions,
+            service.id(1),
+            options,
+            lease);
     two =
         new RegionFileSystem(
-            service.metadata(2), regions, service.id(2), options, EndlessLease.HELD);
+            SystemEnvironment.ofProcess(),
+            service.metadata(2),
+            regions,
+            service.id(2),
+            options,
+            EndlessLease.HELD);
     files = new Files(one);
     inode = files.make("a", "text");
   }
@@ -149,8 +165,7 @@ class FileLocksTest {
 
   @Test
   void aLockIsTakenAndKeptWhileFilesAreOpenedAgain() {
-    service.rejoin(1);
-    lostLeases.incrementAndGet();
+    loseLease();
     here.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
     one.reopenAll();
     files.write(here, 0, "new");
@@ -159,9 +174,31 @@ class FileLocksTest {
     there.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
   }
 
+  private void loseLease() {
+    service.rejoin(1);
+    lostLeases.incrementAndGet();
+  }
+
+  /** The second loss comes just after the request has opened the file again. */
   @Test
   void aLockThatIsGrantedJustBeforeTheNodeJoinsAgainIsAskedForAgain() {
+    Runnable twice =
+        () -> {
+          loseLease();
+          watched.trap.set(new Trap("open", true, this::loseLease));
+        };
+    watched.trap.set(new Trap("lock", true, twice));
+    here.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
+    one.reopenAll();
+    assertThat(lostLeases).hasValue(2);
+    assertThat(there.conflicting(posix(1, Kind.SHARED, 0, 0))).isNotNull();
+    files.write(here, 0, "new");
+  }
+
+  @Test
+  void aRequestIsHeldWhileTheNodeJoinsAgain() {
     AtomicLong questions = new AtomicLong();
+    watched.trap.set(new Trap("lock", false, () -> assertThat(questions.get()).isGreaterThan(1)));
     lostLeases.incrementAndGet();
     lostBeforeJoin =
         () -> {
@@ -172,7 +209,7 @@ class FileLocksTest {
         };
     here.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
     one.reopenAll();
-    assertThat(questions.get()).isGreaterThan(1);
+    assertThat(watched.trap).hasValue(null);
     assertThat(there.conflicting(posix(1, Kind.SHARED, 0, 0))).isNotNull();
     files.write(here, 0, "new");
   }
@@ -183,8 +220,7 @@ class FileLocksTest {
     OpenFile innocent = one.open(inode, O_RDWR, Files.CALLER);
     here.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
     here.lock(posix(1, Kind.EXCLUSIVE, 20, 29), false);
-    service.rejoin(1);
-    lostLeases.incrementAndGet();
+    loseLease();
     one.reopenAll();
     there.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
     assertThat(refusal(() -> here.fsync(false))).contains(Errno.EIO);
@@ -264,8 +300,7 @@ class FileLocksTest {
     try (PageCache mapping = new PageCache(one, inode, one.open(inode, O_RDWR, Files.CALLER))) {
       locked.lock(posix(1, Kind.EXCLUSIVE, 0, END), false);
       mapping.store(0, store == LateStore.BEFORE_THE_LOSS ? 'A' : 't');
-      service.rejoin(1);
-      lostLeases.incrementAndGet();
+      loseLease();
       if (store != LateStore.BEFORE_THE_LOSS_IS_KNOWN) {
         one.reopenAll();
       }
@@ -298,8 +333,7 @@ class FileLocksTest {
     files.write(here, 0, "old");
     regions.whileWritten =
         () -> {
-          service.rejoin(1);
-          lostLeases.incrementAndGet();
+          loseLease();
           one.reopenAll();
         };
     assertThat(refusal(() -> files.write(here, 0, "late"))).contains(Errno.EIO);

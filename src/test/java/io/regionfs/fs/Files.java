@@ -28,7 +28,7 @@ public final class Files {
 
   final FileSystem fs;
 
-  Files(FileSystem fs) {
+  public Files(FileSystem fs) {
     this.fs = fs;
   }
 
@@ -38,7 +38,11 @@ public final class Files {
   }
 
   InodeId make(String name, String content) {
-    FileSystem.Created created = create(name);
+    return make(InodeId.ROOT, name, content);
+  }
+
+  public InodeId make(InodeId directory, String name, String content) {
+    FileSystem.Created created = fs.create(directory, Name.of(name), 0644, O_RDWR, CALLER);
     try (OpenFile file = created.file()) {
       write(file, 0, content);
     }
@@ -99,7 +103,7 @@ public final class Files {
     return out.toString(StandardCharsets.ISO_8859_1);
   }
 
-  String content(InodeId inode) {
+  public String content(InodeId inode) {
     try (OpenFile file = open(inode, O_RDONLY)) {
       return read(file, 0, 1 << 20);
     }

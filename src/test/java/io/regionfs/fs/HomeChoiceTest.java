@@ -9,6 +9,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
+import io.regionfs.threads.SystemEnvironment;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -27,7 +28,8 @@ class HomeChoiceTest {
   private final List<ClusterNode> nodes = new ArrayList<>();
   private final Set<NodeId> drained = new HashSet<>();
   private Runnable afterListing = () -> {};
-  private final HomeChoice choice = new HomeChoice(metadata(), regions, SELF);
+  private final HomeChoice choice =
+      new HomeChoice(SystemEnvironment.ofProcess(), metadata(), regions, SELF);
 
   private Metadata metadata() {
     return (Metadata)

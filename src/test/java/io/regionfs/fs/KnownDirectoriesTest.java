@@ -8,6 +8,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.threads.SystemEnvironment;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
@@ -15,7 +16,8 @@ class KnownDirectoriesTest {
   private static final InodeId DIRECTORY = new InodeId(5);
 
   private final FsException gone = new FsException(Errno.ENOENT, "no such inode");
-  private final KnownDirectories directories = new KnownDirectories(10);
+  private final KnownDirectories directories =
+      new KnownDirectories(SystemEnvironment.ofProcess(), 10);
 
   private static Attributes attributes(InodeId inode, FileType type) {
     Instant time = Instant.EPOCH;

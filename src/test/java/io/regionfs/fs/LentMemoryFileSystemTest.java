@@ -4,6 +4,7 @@ import static io.regionfs.fs.Files.O_RDWR;
 import static io.regionfs.fs.Files.O_TRUNC;
 import static io.regionfs.fs.Files.O_WRONLY;
 import static io.regionfs.fs.Files.refusal;
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.data.BackingFile;
@@ -17,6 +18,7 @@ import io.regionfs.posix.Memory;
 import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.Fabric;
@@ -27,10 +29,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Path;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -53,6 +52,7 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
     directory = java.nio.file.Files.createTempDirectory(Path.of("/dev/shm"), "regionfs-test-");
     memory =
         LentMemory.open(
+            SystemEnvironment.ofProcess(),
             new LentMemoryOptions(directory, BUDGET, BUDGET),
             fabric(),
             TestService.loopback(0),
@@ -64,6 +64,7 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
 
   private RegionFileSystem node(Regions regions, int number) {
     return new RegionFileSystem(
+        SystemEnvironment.ofProcess(),
         service.metadata(number),
         regions,
         service.id(number),
@@ -237,14 +238,6 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
   /** The service leases a file only if its size and times are settled. */
   private boolean isLeasable(InodeId inode) {
     return !service.metadata(2).attributes(inode).atHome();
-  }
-
-  private static void await(BooleanSupplier condition) {
-    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - end).as("waited too long").isNegative();
-      LockSupport.parkNanos(1_000_000);
-    }
   }
 
   @Test

@@ -8,6 +8,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
@@ -16,12 +17,19 @@ class OpenInodesTest {
   @Test
   void aRemovedFileThatNoProgramHasOpenIsMissingAndNotStale() throws IOException {
     try (TestService service = new TestService(new LocalTransport());
-        TwinEvictor keeper = new TwinEvictor(1 << 20)) {
+        TwinEvictor evictor = new TwinEvictor(SystemEnvironment.ofProcess(), 1 << 20)) {
       WatchedMetadata watched = new WatchedMetadata(service.metadata(1));
-      PassthroughPolicy policy = new PassthroughPolicy(service.id(1), false);
+      PassthroughPolicy policy =
+          new PassthroughPolicy(SystemEnvironment.ofProcess(), service.id(1), false);
       InodeId removed = new InodeId(77);
       try (var opens =
-          new OpenInodes(watched.metadata(), new FakeRegions(), policy, keeper, true)) {
+          new OpenInodes(
+              SystemEnvironment.ofProcess(),
+              watched.metadata(),
+              new FakeRegions(),
+              policy,
+              evictor,
+              true)) {
         Runnable timeOut =
             () -> {
               throw new FsException(Errno.ETIMEDOUT, "by the test");

@@ -11,6 +11,7 @@ import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.AfterEach;
@@ -34,6 +35,7 @@ class PlacementTest {
 
   private RegionFileSystem node(int number) {
     return new RegionFileSystem(
+        SystemEnvironment.ofProcess(),
         service.metadata(number),
         regions,
         service.id(number),
@@ -118,7 +120,12 @@ class PlacementTest {
     FsOptions options = new FsOptions("x", true, Coherence.OPEN, Lifetime.FILE, true, 2);
     try (RegionFileSystem safe =
         new RegionFileSystem(
-            service.metadata(3), regions, service.id(3), options, EndlessLease.HELD)) {
+            SystemEnvironment.ofProcess(),
+            service.metadata(3),
+            regions,
+            service.id(3),
+            options,
+            EndlessLease.HELD)) {
       assertThat(wantedOfNew(safe, directory)).isEqualTo(2);
       assertThat(wantedOfNew(one, directory)).isEqualTo(1);
       one.setXattr(directory, bytes("regionfs.replicas"), bytes("1"), 0, Files.CALLER);

@@ -8,19 +8,24 @@ import io.regionfs.meta.Messages;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.FileType;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import io.regionfs.threads.ManualEnvironment;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class PrefetchBufferTest {
   private static final int BYTES = 64 << 10;
 
-  private final Deque<Runnable> later = new ArrayDeque<>();
-  private long now;
-  private final PrefetchBuffer buffer = new PrefetchBuffer(later::add, () -> now);
+  private final ManualEnvironment time = new ManualEnvironment();
+  private final PrefetchBuffer buffer = new PrefetchBuffer(time);
+
+  @AfterEach
+  void endSweeps() {
+    time.pass(PrefetchBuffer.KEPT.multipliedBy(2));
+  }
 
   private static Attributes file(long inode) {
     return Messages.attributes(
@@ -46,12 +51,11 @@ class PrefetchBufferTest {
   void itIsBoundedAndEmptiesItself() {
     LongStream.range(2, 1000).forEach(inode -> buffer.addMissed(file(inode), List.of()));
     assertThat(buffer.held()).isEqualTo(PrefetchBuffer.MOST_BYTES);
-    later.remove().run();
+    time.pass(PrefetchBuffer.KEPT.minusSeconds(1));
     assertThat(buffer.held()).isEqualTo(PrefetchBuffer.MOST_BYTES);
-    now += PrefetchBuffer.KEPT.toNanos();
-    later.remove().run();
+    time.pass(Duration.ofSeconds(2));
     assertThat(buffer.held()).isZero();
-    assertThat(later).isEmpty();
+    assertThat(time.timers()).isZero();
   }
 
   @Test

@@ -13,6 +13,7 @@ import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -37,6 +38,7 @@ class PrivilegeRemovalTest {
     watched = new WatchedMetadata(service.metadata(1));
     fs =
         new RegionFileSystem(
+            SystemEnvironment.ofProcess(),
             watched.metadata(),
             regions,
             service.id(1),

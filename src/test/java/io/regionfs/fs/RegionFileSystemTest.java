@@ -17,6 +17,9 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.testing.Polling;
+import io.regionfs.threads.ManualEnvironment;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -33,6 +36,20 @@ import org.junit.jupiter.api.Test;
 class RegionFileSystemTest extends SharedPagesContract {
   private static final Duration DEADLINE = Duration.ofSeconds(60);
 
+  /** The clocks are real, but a test that waits lets the timers of the first node run early. */
+  private final ManualEnvironment timers =
+      new ManualEnvironment() {
+        @Override
+        public long nanos() {
+          return System.nanoTime();
+        }
+
+        @Override
+        public Instant timeOfDay() {
+          return Instant.now();
+        }
+      };
+
   private final TestService service;
   private final FakeRegions regions = new FakeRegions();
   private final WatchedMetadata watched;
@@ -47,10 +64,15 @@ class RegionFileSystemTest extends SharedPagesContract {
         new FsOptions("by hand", true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1);
     one =
         new RegionFileSystem(
-            watched.metadata(), regions, service.id(1), options, EndlessLease.HELD);
+            timers, watched.metadata(), regions, service.id(1), options, EndlessLease.HELD);
     two =
         new RegionFileSystem(
-            service.metadata(2), regions, service.id(2), options, EndlessLease.HELD);
+            SystemEnvironment.ofProcess(),
+            service.metadata(2),
+            regions,
+            service.id(2),
+            options,
+            EndlessLease.HELD);
     files = new Files(one);
   }
 
@@ -147,6 +169,23 @@ class RegionFileSystemTest extends SharedPagesContract {
       assertThat(files.read(file, 0, 10)).isEqualTo("text");
     }
     assertThat(regions.has(got(seen))).isFalse();
+  }
+
+  @Test
+  void aFileThatIsMadeWhileTheLeaseIsLostIsOpenedAgain() {
+    Runnable rejoin =
+        () -> {
+          service.rejoin(1);
+          watched.forget();
+          one.reopenAll();
+        };
+    watched.trap.set(new Trap("create", true, rejoin));
+    try (OpenFile file = files.create("a").file()) {
+      assertThat(watched.isInSession(files.lookup("a").inode())).isTrue();
+      files.write(file, 0, "text");
+      new Files(two).unlink("a");
+      assertThat(files.read(file, 0, 10)).isEqualTo("text");
+    }
   }
 
   @Test
@@ -423,11 +462,11 @@ class RegionFileSystemTest extends SharedPagesContract {
     }
   }
 
-  private static void await(BooleanSupplier condition) {
-    long deadline = System.nanoTime() + DEADLINE.toNanos();
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime()).as("deadline").isLessThan(deadline);
-      Thread.onSpinWait();
-    }
+  private void await(BooleanSupplier condition) {
+    Polling.await(
+        () -> {
+          timers.pass(Duration.ofSeconds(1));
+          return condition.getAsBoolean();
+        });
   }
 }

@@ -17,6 +17,7 @@ import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
@@ -72,6 +73,7 @@ class RemoteFileSystemTest {
         listener = fabric.listen(TestService.loopback(0));
         memory =
             LentMemory.open(
+                SystemEnvironment.ofProcess(),
                 new LentMemoryOptions(directory, BUDGET, BUDGET),
                 fabric,
                 listener.address(),
@@ -90,11 +92,19 @@ class RemoteFileSystemTest {
 
       void start(int number) {
         var metadata = service.metadata(number);
-        remote = new RemoteRegions(metadata, fabric, transport, RemoteOptions.defaults());
+        remote =
+            new RemoteRegions(
+                SystemEnvironment.ofProcess(),
+                metadata,
+                fabric,
+                transport,
+                RemoteOptions.defaults());
         fileSystem =
             new RegionFileSystem(
+                SystemEnvironment.ofProcess(),
                 metadata,
-                new ClusterRegions(service.id(number), memory, remote, metadata),
+                new ClusterRegions(
+                    remote.environment(), service.id(number), memory, remote, metadata),
                 service.id(number),
                 new FsOptions(
                     fabric.description(), true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1),

@@ -9,11 +9,11 @@ import io.regionfs.model.Caller;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -23,7 +23,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  * What a program does to a file, and finds in it, whose size and bytes another host has changed.
  */
 class ChangedElsewhereIT extends FuseMountFixture {
-  private static final int SECONDS = 30;
   private static final long TOO_LARGE = 1L << 47;
   private static final String EFAULT = "-14";
   private static final String ENXIO = "-6";
@@ -125,12 +124,8 @@ class ChangedElsewhereIT extends FuseMountFixture {
     }
   }
 
-  private static void awaitSent(FileUser user, String text) throws InterruptedException {
-    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(SECONDS);
-    while (!user.ask("sendfile 0 " + text.length()).equals(text)) {
-      assertThat(System.nanoTime()).as("%s has to come", text).isLessThan(deadline);
-      TimeUnit.MILLISECONDS.sleep(5);
-    }
+  private static void awaitSent(FileUser user, String text) {
+    Polling.await(text + " comes", () -> user.ask("sendfile 0 " + text.length()).equals(text));
   }
 
   @Test

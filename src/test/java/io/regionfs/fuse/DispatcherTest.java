@@ -20,6 +20,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.testing.Rounds;
+import io.regionfs.threads.SystemEnvironment;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
@@ -46,9 +47,16 @@ class DispatcherTest {
   private final FakeChannel channel = new FakeChannel();
   private final KernelCaches caches = new KernelCaches(fileSystem, channel, System::nanoTime);
   private final PassThrough passThrough =
-      new PassThrough(channel, fileSystem, MountRecords.inMemory().handles());
+      new PassThrough(
+          channel, fileSystem, MountRecords.inMemory(SystemEnvironment.ofProcess()).handles());
   private final Dispatcher dispatcher =
-      new Dispatcher(fileSystem, caches, passThrough, interrupts, false, MountRecords.inMemory());
+      new Dispatcher(
+          fileSystem,
+          caches,
+          passThrough,
+          interrupts,
+          false,
+          MountRecords.inMemory(SystemEnvironment.ofProcess()));
   private final AnonymousBuffer buffer = new AnonymousBuffer(FuseLimits.BUFFER_BYTES);
   private final Request request = new Request(buffer);
   private final Reply reply = new Reply(channel, fileSystem::newBuffer);
@@ -193,11 +201,19 @@ class DispatcherTest {
             return new BackedFile();
           }
         };
-    PassThrough passing = new PassThrough(channel, backed, MountRecords.inMemory().handles());
+    PassThrough passing =
+        new PassThrough(
+            channel, backed, MountRecords.inMemory(SystemEnvironment.ofProcess()).handles());
     passing.begin();
     assertThat(backed.passThroughUsable).isTrue();
     try (Dispatcher other =
-        new Dispatcher(backed, caches, passing, interrupts, false, MountRecords.inMemory())) {
+        new Dispatcher(
+            backed,
+            caches,
+            passing,
+            interrupts,
+            false,
+            MountRecords.inMemory(SystemEnvironment.ofProcess()))) {
       request.received(of(35, 1).int32(2, 0100644, 0, 0).string("f").into(buffer));
       other.serve(request, reply);
       ByteBuffer created = Objects.requireNonNull(channel.reply());
@@ -423,7 +439,12 @@ class DispatcherTest {
         interrupted.makeFile(InodeId.ROOT, Name.of("a"), 0666, new Caller(7, 8, 9)).inode().value();
     try (Dispatcher other =
         new Dispatcher(
-            interrupted, caches, passThrough, interrupts, false, MountRecords.inMemory())) {
+            interrupted,
+            caches,
+            passThrough,
+            interrupts,
+            false,
+            MountRecords.inMemory(SystemEnvironment.ofProcess()))) {
       request.received(of(14, inode).int32(2, 0).into(buffer));
       other.serve(request, reply);
       assertThat(channel.awaitReply().getInt(4)).isEqualTo(-Errno.EINTR.code());
@@ -443,7 +464,13 @@ class DispatcherTest {
           }
         };
     try (Dispatcher other =
-        new Dispatcher(broken, caches, passThrough, interrupts, false, MountRecords.inMemory())) {
+        new Dispatcher(
+            broken,
+            caches,
+            passThrough,
+            interrupts,
+            false,
+            MountRecords.inMemory(SystemEnvironment.ofProcess()))) {
       request.received(of(5, 1).into(buffer));
       other.serve(request, reply);
       assertThat(channel.awaitReply().getInt(4)).isEqualTo(EIO);

@@ -8,6 +8,7 @@ import io.regionfs.model.Caller;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.posix.LibC;
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -17,7 +18,6 @@ import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Random;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -171,11 +171,7 @@ class FuseMountIT extends FuseMountFixture {
     assertThat(shell.sh("exec 3<>a; echo one >&3; rm a; echo two >&3; cat /proc/self/fd/3; ls -A"))
         .isEqualTo("one\ntwo");
     // The kernel tells of the last close after close(2) has returned.
-    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-    while (fileSystem.statFs(InodeId.ROOT).inodes() > 1 && System.nanoTime() < deadline) {
-      Thread.sleep(5);
-    }
-    assertThat(fileSystem.statFs(InodeId.ROOT).inodes()).isEqualTo(1);
+    Polling.awaitPassed(() -> assertThat(fileSystem.statFs(InodeId.ROOT).inodes()).isEqualTo(1));
   }
 
   @Test

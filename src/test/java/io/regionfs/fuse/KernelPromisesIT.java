@@ -22,6 +22,7 @@ import io.regionfs.model.Name;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.restart.MountRecords;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -144,10 +145,13 @@ class KernelPromisesIT {
         new Dispatcher(
             host.fileSystem(),
             caches,
-            new PassThrough(gate, host.fileSystem(), MountRecords.inMemory().handles()),
+            new PassThrough(
+                gate,
+                host.fileSystem(),
+                MountRecords.inMemory(SystemEnvironment.ofProcess()).handles()),
             new Interrupts(clock),
             false,
-            MountRecords.inMemory());
+            MountRecords.inMemory(SystemEnvironment.ofProcess()));
     for (int i = 0; i < THREADS; i++) {
       Thread thread = new Thread(this::serve, "serving-" + i);
       thread.setDaemon(true);

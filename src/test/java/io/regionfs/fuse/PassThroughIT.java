@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -12,16 +13,12 @@ import io.regionfs.posix.Memory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Files of tmpfs that the kernel reads, writes and maps itself. */
 class PassThroughIT extends FuseMountFixture {
-  private static final int SECONDS = 60;
 
   /** What new files are made of; to be changed by tests of what the kernel refuses. */
   private volatile boolean refusable;
@@ -64,14 +61,6 @@ class PassThroughIT extends FuseMountFixture {
   @AfterEach
   void theKernelHoldsNoFile() {
     await("released", () -> mount.passedFiles() == 0);
-  }
-
-  private static void await(String what, BooleanSupplier condition) {
-    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(SECONDS);
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime()).as(what).isLessThan(deadline);
-      LockSupport.parkNanos(5_000_000);
-    }
   }
 
   private InodeId inode() throws IOException {

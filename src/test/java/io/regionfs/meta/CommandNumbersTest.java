@@ -2,6 +2,7 @@ package io.regionfs.meta;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Polling;
 import io.regionfs.threads.SystemEnvironment;
 import org.junit.jupiter.api.Test;
 
@@ -40,9 +41,7 @@ class CommandNumbersTest {
               }
             });
     waiting.start();
-    while (waiting.getState() != Thread.State.TIMED_WAITING) {
-      Thread.onSpinWait();
-    }
+    Polling.await(() -> waiting.getState() == Thread.State.TIMED_WAITING);
     assertThat(sequences.acknowledged()).isZero();
     sequences.end(1);
     waiting.join(60_000);

@@ -1,5 +1,6 @@
 package io.regionfs.meta;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -18,8 +19,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -100,14 +99,6 @@ class LeaderSearchTest {
 
   private static void finished(CompletableFuture<Void> task) throws Exception {
     task.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
-  }
-
-  private static void await(BooleanSupplier condition) {
-    long end = System.nanoTime() + PATIENCE.toNanos();
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - end).as("time over").isNegative();
-      LockSupport.parkNanos(1_000_000);
-    }
   }
 
   private static void refused(Errno errno, ThrowingCallable call) {

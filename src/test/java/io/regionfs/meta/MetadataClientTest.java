@@ -22,6 +22,9 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcException.Outcome;
+import io.regionfs.testing.Polling;
+import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.ManualEnvironment;
 import io.regionfs.threads.SystemEnvironment;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -32,6 +35,8 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -250,6 +255,88 @@ class MetadataClientTest {
       assertThatThrownBy(() -> client.open(InodeId.ROOT, false))
           .isInstanceOfSatisfying(
               FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOTCONN));
+    }
+  }
+
+  /** Each call would otherwise wait for all before it to fail at opening the session. */
+  @Test
+  void theWaitForAnotherThreadsSessionCountsAsWaitingForTheService() {
+    ManualEnvironment time = new ManualEnvironment();
+    Duration patience = Duration.ofSeconds(10);
+    Semaphore attempts = new Semaphore(0);
+    RpcClient silent =
+        new Line() {
+          @Override
+          public Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
+              throws RpcException, InterruptedException {
+            attempts.acquire();
+            throw new RpcException(Outcome.UNKNOWN, "no answer");
+          }
+        };
+    var options = new MetadataClientOptions(Duration.ofHours(1), patience);
+    try (MetadataClient client = new MetadataClient(time, List.of(silent), options)) {
+      List<FutureTask<?>> calls = new ArrayList<>();
+      for (int i = 0; i < 3; i++) {
+        FutureTask<?> call = new FutureTask<>(() -> client.create(file("f")));
+        calls.add(call);
+        Thread caller = DaemonThreads.start(call, "caller");
+        Polling.await("it waits", () -> caller.getState().name().endsWith("WAITING"));
+      }
+      time.pass(patience);
+      attempts.release();
+      for (FutureTask<?> call : calls) {
+        assertThatThrownBy(() -> call.get(1, TimeUnit.MINUTES)).hasMessageContaining("ETIMEDOUT");
+      }
+    }
+  }
+
+  @Test
+  void filesAreOpenedAgainThoughTheAnswerToTheJoinWasLost() throws Exception {
+    AtomicBoolean expires = new AtomicBoolean();
+    AtomicBoolean losesJoin = new AtomicBoolean();
+    RpcClient line =
+        new Line() {
+          @Override
+          public Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
+              throws RpcException, InterruptedException {
+            Reply.Builder reply = super.call(request, deadline, abandoned).toBuilder();
+            if (reply.hasRenewed() && expires.getAndSet(false)) {
+              reply.getRenewedBuilder().setExpired(true);
+            }
+            if (reply.hasJoined() && losesJoin.getAndSet(false)) {
+              reply.clear().setErrno(Errno.ETIMEDOUT.code());
+            }
+            return reply.build();
+          }
+        };
+    ManualEnvironment hurried =
+        new ManualEnvironment() {
+          @Override
+          public void sleep(Duration time) throws InterruptedException {
+            super.sleep(Duration.ofMillis(1));
+          }
+        };
+    CompletableFuture<Void> told = new CompletableFuture<>();
+    Membership.Listener listener =
+        new Membership.Listener() {
+          @Override
+          public void dead(List<InodeId> inodes) {}
+
+          @Override
+          public void leaseLost() {
+            told.complete(null);
+          }
+        };
+    InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);
+    try (MetadataClient client =
+            new MetadataClient(hurried, List.of(line), MetadataClientOptions.PATIENT);
+        Membership member =
+            Membership.join(client, new Membership.Identity("a", 1, address, address))) {
+      member.start(() -> new Membership.Load(0, 0, 0, "soft"), listener);
+      losesJoin.set(true);
+      expires.set(true);
+      told.get(1, TimeUnit.MINUTES);
+      assertThat(member.lostLeases()).isEqualTo(1).isEqualTo(member.lostBeforeJoin());
     }
   }
 

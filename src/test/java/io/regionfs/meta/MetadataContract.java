@@ -1,5 +1,6 @@
 package io.regionfs.meta;
 
+import static io.regionfs.testing.Polling.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -37,8 +38,6 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
@@ -205,20 +204,6 @@ public abstract class MetadataContract {
     assertThatThrownBy(call)
         .isInstanceOfSatisfying(
             FsException.class, e -> assertThat(e.errno()).as(e.getMessage()).isEqualTo(errno));
-  }
-
-  private static void await(String what, BooleanSupplier condition) {
-    assertThat(awaited(condition)).as("waiting: " + what).isTrue();
-  }
-
-  private static boolean awaited(BooleanSupplier condition) {
-    long end = System.nanoTime() + PATIENCE.toNanos();
-    boolean met = condition.getAsBoolean();
-    while (!met && System.nanoTime() < end) {
-      LockSupport.parkNanos(10_000_000);
-      met = condition.getAsBoolean();
-    }
-    return met;
   }
 
   @Test
@@ -483,7 +468,8 @@ public abstract class MetadataContract {
   private boolean isNotNamedAgain(InodeId inode) {
     a.dead.clear();
     int enough = a.renewals.get() + 3;
-    return awaited(() -> a.renewals.get() >= enough) && !a.dead.contains(inode);
+    await("three renewals", () -> a.renewals.get() >= enough);
+    return !a.dead.contains(inode);
   }
 
   @Test

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver;
 
 import static io.regionfs.metaserver.state.Tree.ROOT;
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.metaserver.state.Tree;
@@ -354,14 +355,28 @@ class CacheLeasesTest extends ServiceFixture<ElectedLog> {
   }
 
   @Test
-  void withoutAPendingChangeOnlyTheLeasesOfNodesAreWatched() {
+  void withoutAPendingChangeOnlyTheLeasesOfNodesAndClientsAreWatched() {
     granted(a, attributes(file));
     done(command(chmod(file, 0600)));
     await(
         () -> {
           pass(100);
-          return time.timers() == 1;
+          return time.timers() == 2;
         });
+  }
+
+  @Test
+  void aTermThatHasEndedLeavesNoTimer() {
+    log.elect(false, 2, "10.0.0.2:7000");
+    await(() -> time.timers() == 0);
+  }
+
+  @Test
+  void withoutNodesAndClientsNothingIsWatched() {
+    for (int second = 0; second < 7200 && time.timers() > 0; second++) {
+      pass(1000);
+    }
+    await(() -> time.timers() == 0);
   }
 
   @Test

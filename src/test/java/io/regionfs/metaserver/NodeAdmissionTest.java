@@ -1,6 +1,7 @@
 package io.regionfs.metaserver;
 
 import static io.regionfs.metaserver.state.Tree.ROOT;
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.meta.Messages;
@@ -13,7 +14,7 @@ import io.regionfs.proto.FileType;
 import io.regionfs.proto.LockKind;
 import io.regionfs.proto.Membership;
 import io.regionfs.proto.Operation;
-import io.regionfs.proto.Origin;
+import io.regionfs.proto.ProcessSite;
 import io.regionfs.proto.Renew;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -37,7 +38,7 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
           .setIncarnation(1)
           .setRpcAddress("127.0.0.1:1")
           .setDataAddress("127.0.0.1:100")
-          .setOrigin(Origin.newBuilder().setLock(1).setDirectory(1))
+          .setSite(ProcessSite.newBuilder().setLock(1).setDirectory(1))
           .build();
 
   NodeAdmissionTest() {
@@ -49,13 +50,13 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
     return ORIGINAL.toBuilder()
         .setIncarnation(incarnation)
         .setRpcAddress("127.0.0.1:" + incarnation)
-        .setOrigin(Origin.newBuilder().setLock(incarnation).setDirectory(1));
+        .setSite(ProcessSite.newBuilder().setLock(incarnation).setDirectory(1));
   }
 
   /** A copy of the files of the state directory. */
   private static AddNode.Builder copy(int incarnation) {
     return elsewhere(incarnation)
-        .setOrigin(Origin.newBuilder().setLock(incarnation).setDirectory(incarnation));
+        .setSite(ProcessSite.newBuilder().setLock(incarnation).setDirectory(incarnation));
   }
 
   /** Its address is not vacant from now on, as with a host that runs, hangs or is cut off. */
@@ -105,7 +106,7 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
   @Test
   void aRestartUnderTheSameLockDoesNotWait() throws IOException {
     startOriginal();
-    done(join(elsewhere(2).setOrigin(ORIGINAL.getOrigin()), 0));
+    done(join(elsewhere(2).setSite(ORIGINAL.getSite()), 0));
     assertLiving(2);
   }
 
@@ -133,7 +134,7 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
         FileLock.newBuilder().setInode(file).setNode(1).setKind(LockKind.LOCK_KIND_EXCLUSIVE);
     done(send(from(1).setOperation(Operation.newBuilder().setLock(lock))));
 
-    AddNode.Builder successor = elsewhere(2).setOrigin(ORIGINAL.getOrigin());
+    AddNode.Builder successor = elsewhere(2).setSite(ORIGINAL.getSite());
     refused(Errno.EBUSY, join(successor, 0));
     assertThat(replica.<Integer>read(names -> names.locks().total())).isEqualTo(1);
     answers.set(true);
@@ -194,7 +195,7 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
     startOriginal();
     done(send(from(1).setMembership(Membership.newBuilder().setLeave(1))));
     AddNode.Builder moved = copy(2).setName("renamed");
-    moved.getOriginBuilder().setHasMemory(true);
+    moved.getSiteBuilder().setHasMemory(true);
     done(join(moved, 0));
     assertLiving(2);
   }
@@ -233,7 +234,7 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
 
   @Test
   void anOlderNodeIsUpgradedAndItsRenewalsEndThen() {
-    done(join(ORIGINAL.toBuilder().clearIncarnation().clearOrigin(), 0));
+    done(join(ORIGINAL.toBuilder().clearIncarnation().clearSite(), 0));
     done(renew(numbered()));
     pass(3);
     done(join(copy(2), 0));

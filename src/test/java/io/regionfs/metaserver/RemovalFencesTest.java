@@ -1,6 +1,7 @@
 package io.regionfs.metaserver;
 
 import static io.regionfs.metaserver.state.Tree.ROOT;
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.metaserver.state.Tree;

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
@@ -16,8 +17,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -27,8 +26,6 @@ import org.junit.jupiter.api.BeforeEach;
 abstract class ServiceFixture<L extends ReplicatedLog> {
   static final Duration LEASE = Duration.ofSeconds(10);
   private static final long CLIENT = 5;
-
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   final ManualEnvironment time =
       new ManualEnvironment() {
@@ -97,14 +94,6 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
 
   Reply call(Request.Builder request) {
     return answer(send(request));
-  }
-
-  static void await(BooleanSupplier condition) {
-    long end = System.nanoTime() + PATIENCE.toNanos();
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - end).as("waited too long").isNegative();
-      LockSupport.parkNanos(1_000_000);
-    }
   }
 
   private void awaitEarlierEvents() {

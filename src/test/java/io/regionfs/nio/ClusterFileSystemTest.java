@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -200,9 +201,7 @@ class ClusterFileSystemTest {
                 assertThatThrownBy(there::lock).isInstanceOf(AsynchronousCloseException.class);
                 return Thread.currentThread().isInterrupted();
               });
-      while (two.locks().isEmpty()) {
-        Thread.onSpinWait();
-      }
+      Polling.await(() -> !two.locks().isEmpty());
       there.close();
       assertThat(waiting.get(DEADLINE_SECONDS, TimeUnit.SECONDS)).isFalse();
       assertThat(held.isValid()).isTrue();

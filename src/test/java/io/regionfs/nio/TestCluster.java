@@ -15,6 +15,7 @@ import io.regionfs.model.Credentials;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.rpc.local.LocalTransport;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.URI;
@@ -59,6 +60,7 @@ final class TestCluster implements AutoCloseable {
 
   private RegionFileSystem node(int number) {
     return new RegionFileSystem(
+        SystemEnvironment.ofProcess(),
         service.metadata(number),
         regions,
         service.id(number),

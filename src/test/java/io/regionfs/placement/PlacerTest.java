@@ -8,10 +8,13 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class PlacerTest {
+  private final Random random = new Random(1);
+
   private static final int CAPACITY = 1600;
 
   private static ClusterNode host(int id, long freeBytes, boolean alive) {
@@ -64,9 +67,9 @@ class PlacerTest {
 
   @Test
   void newFilesSpreadOverEquallyEmptyHosts() {
-    assertThat(Stream.generate(() -> placer.forNewFile().orElseThrow()).limit(100).distinct())
+    assertThat(Stream.generate(() -> placer.forNewFile(random).orElseThrow()).limit(100).distinct())
         .containsExactlyInAnyOrder(id(3), id(5));
-    assertThat(Placer.among(List.of(host(4, 1600, false))).forNewFile()).isEmpty();
+    assertThat(Placer.among(List.of(host(4, 1600, false))).forNewFile(random)).isEmpty();
   }
 
   @Test
@@ -83,13 +86,13 @@ class PlacerTest {
   void aPrimaryWithoutAnotherHostGoesToItsBackupAndABackupStays() {
     Layout plain = Layout.plain(id(3));
     Layout replicated = plain.withPart(0, plain.part(0).withInSync(id(2)));
-    assertThat(placer.forMove(replicated, id(3), 500)).contains(id(5));
-    assertThat(placer.forMove(replicated, id(3), 890)).contains(id(2));
-    assertThat(placer.forMove(replicated, id(2), 890)).isEmpty();
-    assertThatThrownBy(() -> placer.forMove(plain, id(3), 890))
+    assertThat(placer.forMove(random, replicated, id(3), 500)).contains(id(5));
+    assertThat(placer.forMove(random, replicated, id(3), 890)).contains(id(2));
+    assertThat(placer.forMove(random, replicated, id(2), 890)).isEmpty();
+    assertThatThrownBy(() -> placer.forMove(random, plain, id(3), 890))
         .hasMessageContaining("no other host has room");
     Layout everywhere = Layout.striped(4096, List.of(id(1), id(2), id(3), id(5)));
-    assertThatThrownBy(() -> placer.forMove(everywhere, id(3), 1))
+    assertThatThrownBy(() -> placer.forMove(random, everywhere, id(3), 1))
         .hasMessageContaining("add a host");
   }
 

@@ -3,6 +3,7 @@ package io.regionfs.posix;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -34,6 +35,19 @@ class ProcessWatchTest {
     assertThat(ended.await(60, TimeUnit.SECONDS)).isTrue();
     assertThat(others).hasValue(0);
     other.destroyForcibly().waitFor();
+  }
+
+  @Test
+  void theThreadEndsWithTheLastProcessAndAnotherBeginsWithTheNext() throws Exception {
+    for (int round = 0; round < 2; round++) {
+      Process process = sleeping();
+      CompletableFuture<Thread> told = new CompletableFuture<>();
+      watch((int) process.pid(), () -> told.complete(Thread.currentThread()));
+      process.destroyForcibly();
+      Thread thread = told.get(60, TimeUnit.SECONDS);
+      thread.join(60_000);
+      assertThat(thread.isAlive()).isFalse();
+    }
   }
 
   private void watch(int pid, Runnable ended) {

@@ -14,11 +14,14 @@ import io.regionfs.posix.Memory;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.JournalRecord;
 import io.regionfs.replication.JournalRing.Found;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class JournalRingTest {
+  private static final long MEMORY_BYTES = 8 << 20;
   private static final long ID = 4711;
   private static final JournalRecord RECORD =
       JournalRecord.newBuilder().setInode(5).setData(ByteString.copyFromUtf8("bytes")).build();
@@ -60,19 +63,19 @@ class JournalRingTest {
       put(ring, first.length, second, second.length);
     }
     InodeId inode = new InodeId(RECORD.getInode());
-    try (JournalCluster cluster = new JournalCluster(1)) {
-      JournalCluster.Host host = cluster.hosts.get(0);
-      HeldJournal journal = new HeldJournal(new NodeId(9), ID, file, host.memory);
-      try (OpenFile big = host.files.create(InodeId.ROOT, Name.of("big"), 0600, 2, ROOT).file()) {
-        big.allocate(FallocateMode.ALLOCATE, 0, JournalCluster.BUDGET);
+    try (SimulatedCluster cluster = new SimulatedCluster(1)) {
+      NodeHost host = cluster.add(MEMORY_BYTES);
+      HeldJournal journal = new HeldJournal(new NodeId(9), ID, file, host.lent());
+      try (OpenFile big = host.files().create(InodeId.ROOT, Name.of("big"), 0600, 2, ROOT).file()) {
+        big.allocate(FallocateMode.ALLOCATE, 0, MEMORY_BYTES);
         journal.apply();
-        journal.sent();
+        journal.markSent();
         assertThat(journal.isBehind(inode)).isTrue();
         assertThat(journal.deleteIfDone()).isFalse();
-        big.allocate(FallocateMode.PUNCH_HOLE, 0, JournalCluster.BUDGET);
+        big.allocate(FallocateMode.PUNCH_HOLE, 0, MEMORY_BYTES);
       }
       journal.apply();
-      assertThat(host.memory.heldCopies().find(inode, ID).stat().size()).isEqualTo(5);
+      assertThat(host.lent().heldCopies().find(inode, ID).stat().size()).isEqualTo(5);
       assertThat(journal.deleteIfDone()).isTrue();
     }
   }

@@ -11,6 +11,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RequestProgress;
 import io.regionfs.model.RequestProgress.Change;
 import io.regionfs.restart.RequestRecords.Outcome;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Objects;
@@ -24,12 +25,12 @@ class MountRecordsTest {
 
   @TempDir Path directory = Path.of("");
 
-  private MountRecords records = MountRecords.inMemory();
+  private MountRecords records = MountRecords.inMemory(SystemEnvironment.ofProcess());
 
   private void crash() throws IOException {
     records.keepIn(directory);
     records.close();
-    records = MountRecords.inherit(directory);
+    records = MountRecords.inherit(SystemEnvironment.ofProcess(), directory);
   }
 
   @AfterEach

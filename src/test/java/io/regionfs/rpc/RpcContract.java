@@ -1,5 +1,6 @@
 package io.regionfs.rpc;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -28,7 +29,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BooleanSupplier;
 import java.util.function.IntUnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -113,14 +113,6 @@ public abstract class RpcContract {
 
   protected <T> Future<T> start(Callable<T> task) {
     return threads.submit(task);
-  }
-
-  protected static void await(String what, BooleanSupplier condition) throws InterruptedException {
-    long end = System.nanoTime() + LONG.toNanos();
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - end).as("still waiting for: %s", what).isNegative();
-      TimeUnit.MILLISECONDS.sleep(2);
-    }
   }
 
   @Test

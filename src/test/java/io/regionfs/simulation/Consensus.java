@@ -1,9 +1,14 @@
 package io.regionfs.simulation;
 
+import io.regionfs.metaserver.LogFullException;
 import io.regionfs.metaserver.ReplicatedLog;
+import io.regionfs.metaserver.ReplicatedLog.Leadership;
 import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
 import java.io.ByteArrayInputStream;
@@ -19,13 +24,21 @@ import java.util.Queue;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Stands in for the Raft engine, and allows all that {@link ReplicatedLog} does. A leader that was
  * deposed believes for a while that it leads. What it has proposed last may be in the log or not.
  */
-final class Consensus {
+public final class Consensus {
+  /** What is left of the disks of all replicas. */
+  public enum Room {
+    PLENTY,
+    RESERVE,
+    NONE
+  }
+
   private static final Duration TICK = Duration.ofMillis(100);
   private static final Duration ELECTION = Duration.ofSeconds(1);
 
@@ -37,6 +50,9 @@ final class Consensus {
   /** In each tick, a deposed leader notices with this chance. */
   private final int noticesOneIn;
 
+  private final Replica observer = new Replica();
+  private Room room = Room.PLENTY;
+  private int observed;
   private long term;
 
   /** The member that can commit, whatever the others believe. */
@@ -68,6 +84,37 @@ final class Consensus {
     return committed.stream().filter(command -> command.getOperation().hasExpireNode()).count();
   }
 
+  public void setRoom(Room left) {
+    room = left;
+  }
+
+  /** The commands that are committed so far. */
+  public List<Command> log() {
+    return List.copyOf(committed);
+  }
+
+  /** Asks the state that those commands have made. It does not wait. */
+  public <T> T read(Function<Namespace, T> question) {
+    for (; observed < committed.size(); observed++) {
+      var unused = observer.apply(committed.get(observed));
+    }
+    return observer.read(question);
+  }
+
+  public Layout layoutOf(InodeId file) {
+    return read(state -> state.layoutOf(file.value()));
+  }
+
+  /** The node to which an inode is delegated, or {@link NodeId#NONE}. */
+  public NodeId holderOf(InodeId inode) {
+    return new NodeId(read(state -> state.inodes().delegations().holder(inode.value())));
+  }
+
+  /** Whether the leader of the last term knows that it leads. */
+  public boolean hasLeader() {
+    return leader != null && leader.known.leads() && leader.known.term() == term;
+  }
+
   boolean isLedBy(String host) {
     return leader != null && leader.process.host.equals(host);
   }
@@ -93,7 +140,8 @@ final class Consensus {
     members.values().forEach(Member::onTick);
   }
 
-  void elect() {
+  /** Begins the next term, whose leader knows nothing but the log. */
+  public void elect() {
     List<Member> candidates = members.values().stream().filter(Member::hasMajority).toList();
     if (candidates.isEmpty()) {
       return;
@@ -235,10 +283,18 @@ final class Consensus {
       if (!known.leads() || known.term() != stampedIn) {
         return CompletableFuture.failedFuture(new NotLeading("term " + stampedIn + " is over"));
       }
+      if (room == Room.NONE) {
+        return CompletableFuture.failedFuture(new LogFullException(shortage()));
+      }
       CompletableFuture<Reply> outcome = new CompletableFuture<>();
       proposals.add(new Proposal(command, outcome));
       stepSoon();
       return outcome;
+    }
+
+    @Override
+    public String shortage() {
+      return room == Room.PLENTY ? "" : "the disk is full";
     }
 
     @Override

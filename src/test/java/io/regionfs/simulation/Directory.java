@@ -1,17 +1,14 @@
 package io.regionfs.simulation;
 
-import com.google.protobuf.ByteString;
-import io.regionfs.meta.Metadata;
-import io.regionfs.meta.MetadataClient;
-import io.regionfs.meta.NewInode;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.model.NodeId;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -39,6 +36,7 @@ final class Directory {
 
   private final String path;
   private final Scheduler scheduler;
+  private final boolean syncs;
   private final History history;
   private final boolean valueIsGroup;
 
@@ -50,17 +48,16 @@ final class Directory {
   /** What a call has seen, and what that says of the state. */
   private record Result(String text, LongUnaryOperator effect) {}
 
-  Directory(String path, InodeId inode, Scheduler scheduler) {
+  /**
+   * @param syncs whether each change is followed by {@code fsync}
+   */
+  Directory(String path, InodeId inode, Scheduler scheduler, boolean syncs) {
+    this.syncs = syncs;
     this.path = path;
     this.inode = inode;
     this.scheduler = scheduler;
     this.history = new History(path, scheduler);
     this.valueIsGroup = scheduler.oneIn(2);
-  }
-
-  static NewInode newInode(NodeHost.Node node, InodeId parent, Name name, FileType type, int uid) {
-    NodeId home = type == FileType.FILE ? node.membership().node() : NodeId.NONE;
-    return new NewInode(parent, name, type, 0755, 0, uid, 0, ByteString.EMPTY, home, false, false);
   }
 
   private static long get(long state, int place) {
@@ -80,7 +77,7 @@ final class Directory {
   }
 
   void change(NodeHost.Node node) {
-    MetadataClient metadata = node.metadata();
+    RegionFileSystem system = node.files();
     int place = scheduler.random.nextInt(2);
     Name name = NAMES.get(place);
     int number = ++lastNumber;
@@ -92,21 +89,21 @@ final class Directory {
               "create " + name + " as " + number,
               unless(absent.negate(), state -> set(state, place, number)),
               Map.of(Errno.EEXIST, seen(absent.negate())),
-              () -> metadata.create(newInode(node, inode, name, FileType.FILE, number)));
+              () -> system.makeFile(inode, name, 0644, new Caller(number, 0, 0)));
       case 2 ->
           change(
               node,
               "unlink " + name,
               unless(absent, state -> set(state, place, 0)),
               Map.of(Errno.ENOENT, seen(absent)),
-              () -> metadata.unlink(inode, name));
+              () -> system.unlink(inode, name));
       case 3 ->
           change(
               node,
               "rename " + name,
               unless(absent, state -> set(set(state, 1 - place, get(state, place)), place, 0)),
               Map.of(Errno.ENOENT, seen(absent)),
-              () -> metadata.rename(inode, name, inode, NAMES.get(1 - place), 0));
+              () -> system.rename(inode, name, inode, NAMES.get(1 - place), 0));
       case 4 -> setValue(node, history, path, inode);
       default ->
           lookUp(node, place)
@@ -128,6 +125,7 @@ final class Directory {
         refusals,
         () -> {
           command.run();
+          syncIfNeeded(node);
           return new Result("done", effect);
         });
   }
@@ -145,12 +143,19 @@ final class Directory {
         () -> {
           if (valueIsGroup) {
             AttributeChange group = new AttributeChange(null, null, number, null, null, null);
-            var unused = node.metadata().setAttributes(target, group);
+            var unused = node.files().setAttributes(target, group);
           } else {
-            node.metadata().setXattr(target, ATTRIBUTE, value, 0);
+            node.files().setXattr(target, ATTRIBUTE, value, 0, Program.CALLER);
           }
+          syncIfNeeded(node);
           return new Result("done", effect);
         });
+  }
+
+  private void syncIfNeeded(NodeHost.Node node) {
+    if (syncs) {
+      node.files().sync();
+    }
   }
 
   private Map<Errno, LongUnaryOperator> ifRemoved(InodeId target) {
@@ -190,7 +195,7 @@ final class Directory {
         LongUnaryOperator.identity(),
         Map.of(Errno.ENOENT, seen(state -> get(state, place) == 0)),
         () -> {
-          Attributes file = node.metadata().lookup(inode, NAMES.get(place));
+          Attributes file = node.files().lookup(inode, NAMES.get(place));
           found.add(file);
           return new Result("" + file.uid(), seen(state -> get(state, place) == file.uid()));
         });
@@ -205,8 +210,7 @@ final class Directory {
         LongUnaryOperator.identity(),
         Map.of(),
         () -> {
-          List<Name> names =
-              node.metadata().list(inode, 0).entries().stream().map(Metadata.Entry::name).toList();
+          List<Name> names = Programs.list(node, inode);
           boolean first = names.contains(NAMES.get(0));
           boolean second = names.contains(NAMES.get(1));
           return new Result(
@@ -228,8 +232,8 @@ final class Directory {
         () -> {
           String value =
               valueIsGroup
-                  ? "" + node.metadata().attributes(target).gid()
-                  : new String(node.metadata().xattr(target, ATTRIBUTE), StandardCharsets.UTF_8);
+                  ? "" + node.files().attributes(target).gid()
+                  : new String(node.files().xattr(target, ATTRIBUTE), StandardCharsets.UTF_8);
           return new Result(value, seen(state -> get(state, VALUE) == Long.parseLong(value)));
         });
   }
@@ -251,7 +255,7 @@ final class Directory {
       Map<Errno, LongUnaryOperator> refusals,
       Supplier<Result> action) {
     String text = node.process().host + " " + what;
-    History.Call call = of.begin(text, effect);
+    History.Call call = of.begin(node.process(), text, effect);
     Result result;
     try {
       result = action.get();
@@ -259,7 +263,8 @@ final class Directory {
       LongUnaryOperator meaning =
           isHolderAway(e) ? LongUnaryOperator.identity() : refusals.get(e.errno());
       if (meaning == null) {
-        throw new AssertionError(text + " fails with " + e.getMessage(), e);
+        scheduler.story.fail(of.subject, new AssertionError(text + " fails", e));
+        return;
       }
       result = new Result(e.errno().name(), meaning);
     }
@@ -271,28 +276,29 @@ final class Directory {
     return e.errno() == Errno.EIO && e.detail().contains("which is away");
   }
 
-  /** Opens a file without a call, if the node has a lease on it. It has to outlive its name. */
-  void keepOpenForAWhile(NodeHost.Node node) throws InterruptedException {
+  /** An open file has to outlive its name, also if it was opened without a call. */
+  void keepOpenForAWhile(NodeHost.Node node, Faults faults) throws InterruptedException {
     long lostLeases = node.membership().lostLeases();
     Attributes file = lookUp(node, scheduler.random.nextInt(2)).orElse(null);
-    if (file == null || node.metadata().openUnderLease(file.inode()) == null) {
+    if (file == null) {
       return;
     }
-    node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(4000)));
-    try {
-      var unused = node.metadata().attributes(file.inode());
-      if (node.metadata().closeUnderLease(file.inode())) {
-        var unusedClose = node.metadata().close(file.inode(), null);
-      }
+    boolean opened = false;
+    try (OpenFile open = node.files().open(file.inode(), Program.O_RDONLY, Program.CALLER)) {
+      opened = true;
+      node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(4000)));
+      var unused = node.files().attributes(file.inode());
+      open.flush(1);
     } catch (FsException e) {
-      boolean unused = node.metadata().closeUnderLease(file.inode());
-      while (!node.membership().isLeaseHeld()) {
-        node.process().sleep(Duration.ofMillis(100));
-      }
-      if (!isHolderAway(e) && node.membership().lostLeases() == lostLeases) {
-        throw new AssertionError(nameOf(file) + " is gone under " + node.process().host, e);
+      if (opened && e.errno() != Errno.EIO && !faults.mayHaveCostALease(node, lostLeases)) {
+        throw new AssertionError(nameOf(file) + " is gone under " + node, e);
       }
     }
+  }
+
+  void onPowerLoss(SimulatedProcess process) {
+    history.forgetUnsafeReads(process);
+    files.values().forEach(one -> one.forgetUnsafeReads(process));
   }
 
   void check() {

@@ -7,9 +7,13 @@ import java.util.stream.Stream;
 
 /** Hurts a simulated cluster, for anything between a moment and more than a lease. */
 final class Faults {
+  /** So long after a fault, hosts may not have noticed that it is over. */
+  private static final Duration AFTERMATH = Duration.ofSeconds(12);
+
   private enum Kind {
     ISOLATION,
     ONE_WAY_CUT,
+    CUT,
     FIREWALL,
     SLOW_LINK,
     PAUSE,
@@ -18,21 +22,33 @@ final class Faults {
     LOSS
   }
 
+  /** Hears of a loss of power. */
+  interface Losses {
+    void onPowerLoss(NodeHost host);
+
+    void beforeReturn(NodeHost host);
+  }
+
+  private final SimulatedCluster cluster;
   private final Scheduler scheduler;
   private final Network network;
   private final Consensus consensus;
-  private final List<Host> hosts;
   private final List<Kind> kinds = new ArrayList<>();
   private final List<Runnable> cures = new ArrayList<>();
   private final Duration longestPause;
   private boolean over;
+  private long curedAt = Long.MIN_VALUE / 2;
+  private boolean killed;
+
+  /** While a host is without power, no other fault begins. Two losses could exceed the copies. */
+  private boolean powerless;
 
   /** Each run has only some kinds. So these meet each other more often. */
-  Faults(Scheduler scheduler, Network network, Consensus consensus, List<Host> hosts) {
-    this.scheduler = scheduler;
-    this.network = network;
-    this.consensus = consensus;
-    this.hosts = hosts;
+  Faults(SimulatedCluster cluster) {
+    this.cluster = cluster;
+    this.scheduler = cluster.scheduler;
+    this.network = cluster.network;
+    this.consensus = cluster.consensus;
     while (kinds.isEmpty()) {
       Stream.of(Kind.values()).filter(kind -> scheduler.oneIn(2)).forEach(kinds::add);
     }
@@ -44,14 +60,70 @@ final class Faults {
         scheduler.someNanos(Duration.ofMillis(200), longestPause),
         () -> {
           if (!over) {
-            inflict(scheduler.oneOf(kinds), victim());
+            if (!powerless) {
+              inflict(scheduler.oneOf(kinds), victim());
+            }
             begin();
           }
         });
   }
 
+  /** One node loses power, at some time in this span. It is back when the other faults are over. */
+  void cutPowerWithin(Duration span, Losses losses) {
+    scheduler.after(
+        scheduler.random.nextLong(span.toNanos()),
+        () -> {
+          NodeHost host = scheduler.oneOf(cluster.nodes);
+          if (host.isUp()) {
+            scheduler.story.tell("", host + " loses power");
+            powerless = true;
+            killed = true;
+            Runnable reconnect = network.isolate(host.name);
+            host.kill();
+            host.loseMemory();
+            losses.onPowerLoss(host);
+            scheduler.after(someDuration(), () -> restorePower(host, reconnect, losses));
+          }
+        });
+  }
+
+  private void restorePower(NodeHost host, Runnable reconnect, Losses losses) {
+    if (!cures.isEmpty() || scheduler.now() - curedAt < AFTERMATH.toNanos()) {
+      scheduler.after(Duration.ofSeconds(1).toNanos(), () -> restorePower(host, reconnect, losses));
+      return;
+    }
+    scheduler.story.tell("", host + " has power again");
+    losses.beforeReturn(host);
+    reconnect.run();
+    host.start();
+    curedAt = scheduler.now();
+    scheduler.after(AFTERMATH.toNanos(), () -> powerless = false);
+  }
+
+  /** No call fails unless a host has lost its process or its lease. */
+  boolean mayFailCallsSince(long begin) {
+    return (killed || consensus.expiries() > 0) && isHurtSince(begin);
+  }
+
+  private boolean isHurtSince(long time) {
+    return powerless || !cures.isEmpty() || time - curedAt < AFTERMATH.toNanos();
+  }
+
+  /** Whether the last fault is forgotten. */
+  boolean isCalm() {
+    return !isHurtSince(scheduler.now());
+  }
+
+  /**
+   * @param lostLeases as the node had counted them before
+   */
+  boolean mayHaveCostALease(NodeHost.Node node, long lostLeases) {
+    return node.membership().lostLeases() != lostLeases || (consensus.expiries() > 0 && !isCalm());
+  }
+
   /** Faults of the leader matter most. */
   private Host victim() {
+    List<Host> hosts = cluster.hosts();
     return hosts.stream()
         .filter(host -> consensus.isLedBy(host.name) && scheduler.oneIn(3))
         .findAny()
@@ -60,17 +132,13 @@ final class Faults {
 
   private void inflict(Kind kind, Host host) {
     SimulatedProcess process = host.process();
-    Host peer = scheduler.oneOf(hosts.stream().filter(one -> !one.equals(host)).toList());
+    Host peer = scheduler.oneOf(cluster.hosts().stream().filter(one -> !one.equals(host)).toList());
     switch (kind) {
-      case ISOLATION -> {
-        List<Runnable> cuts = new ArrayList<>();
-        for (Host other : hosts) {
-          if (!other.equals(host)) {
-            cuts.add(network.cut(host.name, other.name));
-            cuts.add(network.cut(other.name, host.name));
-          }
-        }
-        lasting(host.name + " is cut off", () -> cuts.forEach(Runnable::run));
+      case ISOLATION -> lasting(host.name + " is cut off", network.isolate(host.name));
+      case CUT -> {
+        List<Runnable> cuts =
+            List.of(network.cut(host.name, peer.name), network.cut(peer.name, host.name));
+        lasting(host.name + " and " + peer.name + " are apart", () -> cuts.forEach(Runnable::run));
       }
       case ONE_WAY_CUT ->
           lasting(host.name + " cannot send to " + peer.name, network.cut(host.name, peer.name));
@@ -86,7 +154,8 @@ final class Faults {
       }
       case KILL -> {
         if (!process.isDead()) {
-          process.kill();
+          killed |= host instanceof NodeHost;
+          host.kill();
           lasting(host.name + " is dead", host::start);
         }
       }
@@ -103,17 +172,22 @@ final class Faults {
     Runnable end =
         () -> {
           scheduler.story.tell("", "over: " + fault);
+          curedAt = scheduler.now();
           cure.run();
         };
     cures.add(end);
-    Duration least = Duration.ofMillis(scheduler.oneOf(List.of(20, 2000, 11_000)));
     scheduler.after(
-        scheduler.someNanos(least, Duration.ofSeconds(16)),
+        someDuration(),
         () -> {
           if (cures.remove(end)) {
             end.run();
           }
         });
+  }
+
+  private long someDuration() {
+    Duration least = Duration.ofMillis(scheduler.oneOf(List.of(20, 2000, 11_000)));
+    return scheduler.someNanos(least, Duration.ofSeconds(16));
   }
 
   /** Heals all that is hurt. */

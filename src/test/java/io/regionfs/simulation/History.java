@@ -22,8 +22,11 @@ final class History {
     private LongUnaryOperator effect;
     private String text = "";
     private long endedAt;
+    private final Object process;
+    private boolean onlyLooked;
 
-    private Call(LongUnaryOperator effect) {
+    private Call(Object process, LongUnaryOperator effect) {
+      this.process = process;
       this.effect = effect;
     }
   }
@@ -43,7 +46,8 @@ final class History {
     }
   }
 
-  private final String subject;
+  final String subject;
+
   private final Scheduler scheduler;
 
   /** Each call is here for its start, and again for its end. */
@@ -57,9 +61,9 @@ final class History {
   /**
    * @param effect what the call does if it succeeds
    */
-  Call begin(String text, LongUnaryOperator effect) {
+  Call begin(Object process, String text, LongUnaryOperator effect) {
     scheduler.story.tell(subject, text + " ...");
-    Call call = new Call(effect);
+    Call call = new Call(process, effect);
     events.add(call);
     return call;
   }
@@ -69,10 +73,24 @@ final class History {
    */
   void end(Call call, String text, LongUnaryOperator effect) {
     scheduler.story.tell(subject, text);
+    call.onlyLooked = !effect.equals(call.effect);
     call.effect = effect;
     call.text = text;
     call.endedAt = scheduler.now();
     events.add(call);
+  }
+
+  /** The process has lost power. Its own calls may have seen changes that are lost with it. */
+  void forgetUnsafeReads(Object process) {
+    boolean unsafe = false;
+    for (Call call : events) {
+      if (call.process.equals(process)) {
+        unsafe |= call.text.isEmpty();
+        if (unsafe && call.onlyLooked) {
+          call.effect = LongUnaryOperator.identity();
+        }
+      }
+    }
   }
 
   /** Fails the story at the first result that no order explains. The first state is 0. */

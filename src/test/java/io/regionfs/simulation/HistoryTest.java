@@ -11,11 +11,11 @@ class HistoryTest {
   private final History history = new History("register", scheduler);
 
   private History.Call beginWrite(long value) {
-    return history.begin("write " + value, state -> value);
+    return history.begin(this, "write " + value, state -> value);
   }
 
   private void read(long value) {
-    History.Call call = history.begin("read", LongUnaryOperator.identity());
+    History.Call call = history.begin(this, "read", LongUnaryOperator.identity());
     history.end(call, "read " + value, state -> state == value ? state : History.IMPOSSIBLE);
   }
 

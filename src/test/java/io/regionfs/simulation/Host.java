@@ -2,31 +2,53 @@ package io.regionfs.simulation;
 
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
 
 /** A simulated host, on which one process at a time runs. */
-abstract class Host {
-  final String name;
+public abstract class Host {
+  public final String name;
   final InetSocketAddress address;
 
-  private final Scheduler scheduler;
-  private SimulatedProcess process;
+  final Scheduler scheduler;
+  private final List<SimulatedProcess> processes = new ArrayList<>();
 
   Host(Scheduler scheduler, String name, int port) {
     this.scheduler = scheduler;
     this.name = name;
     this.address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
-    this.process = new SimulatedProcess(scheduler, name);
-    process.kill();
+    reboot();
+  }
+
+  /** For a host on which nothing runs. Its clock begins anew. */
+  final void reboot() {
+    processes.add(new SimulatedProcess(scheduler, name));
+    process().kill();
   }
 
   /** The last one, which may be dead. */
-  final SimulatedProcess process() {
-    return process;
+  public final SimulatedProcess process() {
+    return processes.get(processes.size() - 1);
   }
 
-  final void start() {
-    process = new SimulatedProcess(scheduler, name);
-    boot(process);
+  final List<SimulatedProcess> processes() {
+    return processes;
+  }
+
+  /** Does not wait for the process. */
+  public final void start() {
+    processes.add(process().successor());
+    boot(process());
+  }
+
+  /** As SIGKILL. */
+  public void kill() {
+    process().kill();
+  }
+
+  @Override
+  public final String toString() {
+    return name;
   }
 
   abstract void boot(SimulatedProcess started);

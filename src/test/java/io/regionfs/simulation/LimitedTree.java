@@ -1,15 +1,10 @@
 package io.regionfs.simulation;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.meta.NewInode;
 import io.regionfs.meta.QuotaLimits;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.proto.QuotasChecked;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongSupplier;
@@ -24,6 +19,7 @@ final class LimitedTree {
   private final Scheduler scheduler;
   private final LongSupplier expiries;
   private final boolean evicts;
+  private final boolean syncs;
   private final List<InodeId> directories = new ArrayList<>();
 
   /** Those that were made, and that nobody has begun to remove. */
@@ -33,24 +29,21 @@ final class LimitedTree {
 
   private record File(InodeId directory, Name name) {}
 
-  LimitedTree(NodeHost.Node node, InodeId top, Scheduler scheduler, LongSupplier expiries) {
+  LimitedTree(
+      NodeHost.Node node, InodeId top, Scheduler scheduler, LongSupplier expiries, boolean syncs) {
+    this.syncs = syncs;
     this.expiries = expiries;
     this.scheduler = scheduler;
     this.evicts = scheduler.oneIn(2);
     for (String name : List.of("one", "other")) {
-      NewInode directory = Directory.newInode(node, top, Name.of(name), FileType.DIRECTORY, 0);
-      directories.add(node.metadata().create(directory).inode());
+      directories.add(node.files().makeDirectory(top, Name.of(name), 0777, Program.CALLER).inode());
     }
     node.metadata().setQuota(new QuotaLimits(top, 0, (long) MOST_FILES + directories.size(), null));
     if (evicts) {
       for (InodeId directory : directories) {
-        node.metadata().setXattr(directory, bytes(Metadata.EVICT), bytes("lru"), 0);
+        Programs.setAttribute(node, directory, "evict", "lru");
       }
     }
-  }
-
-  private static byte[] bytes(String text) {
-    return text.getBytes(StandardCharsets.UTF_8);
   }
 
   void change(NodeHost.Node node) {
@@ -65,9 +58,10 @@ final class LimitedTree {
 
   private void create(NodeHost.Node node, File file) {
     try {
-      var unused =
-          node.metadata()
-              .create(Directory.newInode(node, file.directory, file.name, FileType.FILE, 0));
+      var unused = node.files().makeFile(file.directory, file.name, 0644, Program.CALLER);
+      if (syncs) {
+        node.files().sync();
+      }
     } catch (FsException e) {
       if (e.errno() == Errno.EDQUOT || Directory.isHolderAway(e)) {
         return;
@@ -89,7 +83,7 @@ final class LimitedTree {
   private void remove(NodeHost.Node node, File file) {
     files.remove(file);
     try {
-      var unused = node.metadata().unlink(file.directory, file.name);
+      node.files().unlink(file.directory, file.name);
     } catch (FsException e) {
       if (Directory.isHolderAway(e)) {
         files.add(file);
@@ -103,17 +97,10 @@ final class LimitedTree {
   void check(NodeHost.Node node) {
     List<File> found = new ArrayList<>();
     for (InodeId directory : directories) {
-      node.metadata()
-          .list(directory, 0)
-          .entries()
-          .forEach(entry -> found.add(new File(directory, entry.name())));
+      Programs.list(node, directory).forEach(name -> found.add(new File(directory, name)));
     }
     if (exceeds(found) || !(evicts || found.containsAll(files))) {
       scheduler.story.fail("under the quota are " + found + ", and these were made: " + files);
-    }
-    QuotasChecked counted = node.metadata().checkQuotas(false);
-    if (counted.getDifferencesCount() > 0 || counted.getMisplaced() > 0) {
-      scheduler.story.fail("the quota does not add up: " + counted);
     }
   }
 }

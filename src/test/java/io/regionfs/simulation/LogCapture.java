@@ -5,6 +5,8 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.spi.FilterReply;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import org.slf4j.Marker;
@@ -14,8 +16,10 @@ import org.slf4j.helpers.MessageFormatter;
 /** Puts the warnings of a simulation's processes into its story. An error fails it. */
 final class LogCapture extends TurboFilter implements AutoCloseable {
   private final LoggerContext logs = (LoggerContext) LoggerFactory.getILoggerFactory();
-  private final Thread main = Thread.currentThread();
   private final Scheduler scheduler;
+
+  /** Errors that contain one of these texts fail nothing. */
+  final List<String> allowed = new ArrayList<>();
 
   LogCapture(Scheduler scheduler) {
     this.scheduler = scheduler;
@@ -30,17 +34,22 @@ final class LogCapture extends TurboFilter implements AutoCloseable {
       @Nullable String format,
       Object @Nullable [] arguments,
       @Nullable Throwable cause) {
-    Thread thread = Thread.currentThread();
-    if (!level.isGreaterOrEqual(Level.WARN) || !(thread.equals(main) || scheduler.owns(thread))) {
+    if (!scheduler.owns(Thread.currentThread())) {
       return FilterReply.NEUTRAL;
     }
-    if (scheduler.isUnwinding()) {
+    if (scheduler.isClosing()
+        || format == null
+        || !level.isGreaterOrEqual(Story.VERBOSE ? Level.DEBUG : Level.WARN)) {
       return FilterReply.DENY;
     }
     FormattingTuple message = MessageFormatter.arrayFormat(format, arguments);
-    scheduler.story.tell("", "  log: " + message.getMessage());
+    if (level.isGreaterOrEqual(Level.WARN)) {
+      scheduler.story.tell(Story.LOG, "  log: " + message.getMessage());
+    } else {
+      scheduler.story.detail(() -> "  log: " + message.getMessage());
+    }
     Throwable thrown = cause != null ? cause : message.getThrowable();
-    if (level.equals(Level.ERROR)) {
+    if (level.equals(Level.ERROR) && allowed.stream().noneMatch(message.getMessage()::contains)) {
       scheduler.story.fail(thrown != null ? thrown : new AssertionError(message.getMessage()));
     }
     return FilterReply.DENY;

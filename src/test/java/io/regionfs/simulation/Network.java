@@ -3,9 +3,11 @@ package io.regionfs.simulation;
 import io.regionfs.auth.NobodyListensException;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.rpc.ClusterMember;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcHandler;
+import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import java.net.InetSocketAddress;
@@ -16,24 +18,71 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Calls between simulated hosts. A message is delayed, overtaken or lost. One that meets a cut is
  * lost, or arrives when the cut has healed, whether or not its sender still waits or lives.
  */
-final class Network {
+public final class Network {
   private static final Duration SLICE = Duration.ofMillis(100);
   private static final Duration FASTEST = Duration.ofNanos(20_000);
   private static final Duration HELD_FOR = Duration.ofMillis(200);
 
-  private record Server(SimulatedProcess process, RpcHandler handler) {}
+  private static final class Server implements RpcServer {
+    final SimulatedProcess process;
+    final InetSocketAddress address;
+    final RpcHandler handler;
+    boolean closed;
+
+    Server(SimulatedProcess process, InetSocketAddress address, RpcHandler handler) {
+      this.process = process;
+      this.address = address;
+      this.handler = handler;
+    }
+
+    boolean isGone() {
+      return closed || process.isDead();
+    }
+
+    void handle(Request request, RpcResponder responder) {
+      if (request.hasPing()) {
+        responder.reply(Reply.getDefaultInstance());
+      } else if (!closed) {
+        handler.handle(request, responder);
+      }
+    }
+
+    @Override
+    public InetSocketAddress address() {
+      return address;
+    }
+
+    @Override
+    public void close() {
+      closed = true;
+    }
+  }
+
+  /** A request, with the names of both hosts. */
+  public record Call(String from, String to, Request request) {}
+
+  /** Gets each call as it leaves. It may change, delay or lose the request and the reply. */
+  public interface Interceptor {
+    /** Must not wait. The call goes on when {@code next} is given a request. */
+    void onCall(Call call, RpcResponder responder, RpcHandler next);
+  }
 
   private record Direction(String from, String to) {}
 
   private final Scheduler scheduler;
   private final Map<InetSocketAddress, Server> servers = new HashMap<>();
+  final Map<InetSocketAddress, SimulatedListener> listeners = new HashMap<>();
   private final List<Direction> cuts = new ArrayList<>();
   private final List<Direction> refusedCalls = new ArrayList<>();
+  private final List<Interceptor> interceptors = new ArrayList<>();
+  private final List<String> isolated = new ArrayList<>();
   private final List<String> slowHosts = new ArrayList<>();
 
   /** 0: no message is lost. */
@@ -48,10 +97,16 @@ final class Network {
   }
 
   /** Returns what heals it. */
-  Runnable cut(String from, String to) {
+  public Runnable cut(String from, String to) {
     Direction cut = new Direction(from, to);
     cuts.add(cut);
     return () -> cuts.remove(cut);
+  }
+
+  /** Cuts a host off from all others. Returns what heals it. */
+  public Runnable isolate(String host) {
+    isolated.add(host);
+    return () -> isolated.remove(host);
   }
 
   /** As a firewall does: calls in the other direction work, with their replies. */
@@ -61,17 +116,80 @@ final class Network {
     return () -> refusedCalls.remove(refused);
   }
 
-  Runnable slowDown(String host) {
+  public Runnable slowDown(String host) {
     slowHosts.add(host);
     return () -> slowHosts.remove(host);
+  }
+
+  /** Returns what removes it. */
+  public Runnable intercept(Interceptor interceptor) {
+    interceptors.add(interceptor);
+    return () -> interceptors.remove(interceptor);
+  }
+
+  /** Such calls are lost, and their callers wait. Returns what ends that. */
+  public Runnable drop(Predicate<Call> which) {
+    return intercept(
+        (call, responder, next) -> {
+          if (!which.test(call)) {
+            next.handle(call.request, responder);
+          }
+        });
+  }
+
+  /** Such calls wait on their way. Returns what lets them arrive, and ends that. */
+  public Runnable hold(Predicate<Call> which) {
+    List<Runnable> held = new ArrayList<>();
+    Runnable removal =
+        intercept(
+            (call, responder, next) -> {
+              if (which.test(call)) {
+                held.add(() -> next.handle(call.request, responder));
+              } else {
+                next.handle(call.request, responder);
+              }
+            });
+    return () -> {
+      removal.run();
+      held.forEach(Runnable::run);
+      held.clear();
+    };
+  }
+
+  /** The list gets all such calls from now on. */
+  public List<Call> record(Predicate<Call> which) {
+    List<Call> calls = new ArrayList<>();
+    intercept(
+        (call, responder, next) -> {
+          if (which.test(call)) {
+            calls.add(call);
+          }
+          next.handle(call.request, responder);
+        });
+    return calls;
   }
 
   void loseOneIn(int messages) {
     losesOneIn = messages;
   }
 
+  boolean passes(String from, String to) {
+    return from.equals(to)
+        || !(isolated.contains(from)
+            || isolated.contains(to)
+            || cuts.contains(new Direction(from, to)));
+  }
+
   boolean connects(String one, String other) {
-    return !cuts.contains(new Direction(one, other)) && !cuts.contains(new Direction(other, one));
+    return passes(one, other) && passes(other, one);
+  }
+
+  boolean refusesCalls(String from, String to) {
+    return refusedCalls.contains(new Direction(from, to));
+  }
+
+  boolean losesPacket() {
+    return losesOneIn != 0 && scheduler.oneIn(losesOneIn);
   }
 
   long delayNanos(String from, String to) {
@@ -80,8 +198,8 @@ final class Network {
   }
 
   private void send(String from, SimulatedProcess to, Runnable arrival) {
-    if (!cuts.contains(new Direction(from, to.host))) {
-      if (losesOneIn == 0 || !scheduler.oneIn(losesOneIn)) {
+    if (passes(from, to.host)) {
+      if (!losesPacket()) {
         to.after(delayNanos(from, to.host), arrival);
       }
     } else if (!scheduler.oneIn(cutLosesOneIn)) {
@@ -89,9 +207,18 @@ final class Network {
     }
   }
 
-  /** Until the process is dead. */
-  void serve(SimulatedProcess process, InetSocketAddress address, RpcHandler handler) {
-    servers.put(address, new Server(process, handler));
+  /** The way of a request through all interceptors, the first one first, and the network. */
+  private RpcHandler route(String from, Server server) {
+    String to = server.process.host;
+    RpcHandler route =
+        (request, responder) -> send(from, server.process, () -> server.handle(request, responder));
+    for (int i = interceptors.size() - 1; i >= 0; i--) {
+      Interceptor interceptor = interceptors.get(i);
+      RpcHandler next = route;
+      route =
+          (request, responder) -> interceptor.onCall(new Call(from, to, request), responder, next);
+    }
+    return route;
   }
 
   private Reply call(
@@ -103,32 +230,29 @@ final class Network {
       throws RpcException, InterruptedException {
     caller.checkAlive();
     Server server = servers.get(peer);
-    if (server == null || server.process.isDead()) {
+    if (server == null || (server.isGone() && connects(caller.host, server.process.host))) {
       caller.sleep(FASTEST);
       throw new RpcException(
           RpcException.Outcome.NOT_SENT, "refused", new NobodyListensException());
     }
-    if (refusedCalls.contains(new Direction(caller.host, server.process.host))) {
+    if (server.isGone() || refusesCalls(caller.host, server.process.host)) {
       caller.sleep(deadline);
       throw new RpcException(RpcException.Outcome.NOT_SENT, "not connected in time");
     }
     CompletableFuture<Reply> reply = new CompletableFuture<>();
-    scheduler.story.record(request);
-    send(
-        caller.host,
-        server.process,
-        () ->
-            server.handler.handle(
-                request,
-                answer -> {
-                  if (!server.process.isDead()) {
-                    scheduler.story.record(answer);
-                    send(server.process.host, caller, () -> reply.complete(answer));
-                  }
-                }));
+    scheduler.story.record(caller.host, server.process.host, request);
+    route(caller.host, server)
+        .handle(
+            request,
+            answer -> {
+              if (!server.isGone()) {
+                scheduler.story.record(server.process.host, caller.host, answer);
+                send(server.process.host, caller, () -> reply.complete(answer));
+              }
+            });
     long end = caller.nanos() + deadline.toNanos();
     while (!caller.await(reply, SLICE)) {
-      boolean reset = server.process.isDead() && connects(caller.host, server.process.host);
+      boolean reset = server.isGone() && connects(caller.host, server.process.host);
       if (reset || caller.nanos() - end >= 0 || abandoned.getAsBoolean()) {
         throw new RpcException(RpcException.Outcome.UNKNOWN, "no reply");
       }
@@ -136,25 +260,68 @@ final class Network {
     return reply.join();
   }
 
+  private final class Client implements RpcClient {
+    private final SimulatedProcess process;
+    private final InetSocketAddress peer;
+    private int hangUps;
+    private boolean closed;
+
+    Client(SimulatedProcess process, InetSocketAddress peer) {
+      this.process = process;
+      this.peer = peer;
+    }
+
+    @Override
+    public Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
+        throws RpcException, InterruptedException {
+      if (closed) {
+        throw new RpcException(RpcException.Outcome.NOT_SENT, "closed");
+      }
+      int before = hangUps;
+      return Network.this.call(
+          process, peer, request, deadline, () -> hangUps != before || abandoned.getAsBoolean());
+    }
+
+    @Override
+    public void hangUp() {
+      hangUps++;
+    }
+
+    @Override
+    public void close() {
+      closed = true;
+      hangUp();
+    }
+  }
+
+  RpcServer serve(SimulatedProcess process, InetSocketAddress address, RpcHandler handler) {
+    Server server = new Server(process, address, handler);
+    servers.put(address, server);
+    return server;
+  }
+
   RpcTransport transportOf(SimulatedProcess process) {
     return new RpcTransport() {
+      private @Nullable ClusterMember member;
+
       @Override
       public RpcClient client(InetSocketAddress peer) {
-        return new RpcClient() {
-          @Override
-          public Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
-              throws RpcException, InterruptedException {
-            return Network.this.call(process, peer, request, deadline, abandoned);
-          }
+        return new Client(process, peer);
+      }
 
-          @Override
-          public void close() {} // it ends with its process
-        };
+      @Override
+      public void joinedAs(ClusterMember self) {
+        member = self;
+      }
+
+      @Override
+      public @Nullable ClusterMember member() {
+        return member;
       }
 
       @Override
       public RpcServer serve(InetSocketAddress listen, RpcHandler handler) {
-        throw new UnsupportedOperationException("the simulation starts the servers");
+        return Network.this.serve(process, listen, handler);
       }
 
       @Override

@@ -1,105 +1,183 @@
 package io.regionfs.simulation;
 
-import io.regionfs.delegation.FakeRegions;
-import io.regionfs.delegation.JournalReplay;
-import io.regionfs.delegation.LocalDirectories;
-import io.regionfs.meta.DelegatedDirectories;
-import io.regionfs.meta.JournalBackups;
+import io.regionfs.client.Lifetimes;
+import io.regionfs.client.RpcDispatcher;
+import io.regionfs.client.Session;
+import io.regionfs.client.Transports;
+import io.regionfs.daemon.NodeCore;
+import io.regionfs.daemon.options.MountFlags;
+import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
-import io.regionfs.meta.MetadataClientOptions;
-import io.regionfs.meta.RecallHandler;
-import io.regionfs.meta.Replicas;
-import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.ProcessSite;
+import io.regionfs.restart.MountRecords;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.verbs.FabricListener;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Runs the real metadata client of a node, with its cache, its membership and its delegated
- * directories. Their journal outlives the process.
- */
-final class NodeHost extends Host {
+/** Runs a real node from its filesystem down. Its memory is a real directory, which outlives it. */
+@SuppressWarnings("MustBeClosedChecker") // the lifetimes of the process close all
+public final class NodeHost extends Host {
+  private static final long PIN_BUDGET_BYTES = 1L << 30;
+
   /** A process that has joined. */
-  record Node(SimulatedProcess process, MetadataClient metadata, Membership membership) {}
+  public record Node(SimulatedProcess process, NodeCore core) {
+    public RegionFileSystem files() {
+      return core.fileSystem();
+    }
 
-  private static final Membership.Listener NO_OPEN_FILES =
-      new Membership.Listener() {
-        @Override
-        public void dead(List<InodeId> inodes) {}
+    public MetadataClient metadata() {
+      return core.session().metadata();
+    }
 
-        @Override
-        public void leaseLost() {}
-      };
+    public Membership membership() {
+      return core.session().membership();
+    }
 
-  private final Network network;
-  private final List<InetSocketAddress> replicas;
-  private final List<Path> journal;
-  private final FakeRegions memory = new FakeRegions();
-  private final Consumer<Node> programs;
+    @Override
+    public String toString() {
+      return process.host;
+    }
+  }
 
-  /**
-   * @param journals the directory for the journal; null: the node gets no delegations
-   * @param programs starts the programs of each process
-   */
-  NodeHost(
-      Scheduler scheduler,
-      int number,
-      Network network,
-      List<InetSocketAddress> replicas,
-      @Nullable Path journals,
-      Consumer<Node> programs) {
-    super(scheduler, "node" + number, 8000 + number);
-    this.network = network;
-    this.replicas = replicas;
-    this.journal =
-        journals == null
-            ? List.of()
-            : List.of(journals.resolve(name + ".0"), journals.resolve(name + ".1"));
-    this.programs = programs;
+  private final SimulatedCluster cluster;
+  private final long memoryBytes;
+  private final MountFlags flags;
+  private Consumer<Node> programs = node -> {};
+  private @Nullable Node node;
+  private int boots;
+
+  NodeHost(SimulatedCluster cluster, int number, long memoryBytes, MountFlags flags) {
+    super(cluster.scheduler, "node" + number, 8000 + 2 * number);
+    this.cluster = cluster;
+    this.memoryBytes = memoryBytes;
+    this.flags = flags;
+  }
+
+  /** Each process runs this when it has joined. */
+  void onStart(Consumer<Node> action) {
+    programs = action;
+  }
+
+  /** The last process that has joined. It may be dead. */
+  public Node node() {
+    return Objects.requireNonNull(node, "it has not joined");
+  }
+
+  public RegionFileSystem files() {
+    return node().files();
+  }
+
+  public MetadataClient metadata() {
+    return node().metadata();
+  }
+
+  public LentMemory lent() {
+    return node().core.lent();
+  }
+
+  public boolean isUp() {
+    return node != null && !node.process.isDead();
+  }
+
+  /** {@link NodeId#NONE} before it has joined. */
+  public NodeId id() {
+    return node == null ? NodeId.NONE : node.membership().node();
+  }
+
+  /** A new one after each loss of power. */
+  private Path base() {
+    return cluster.directory.resolve(name + "-" + boots);
+  }
+
+  /** The directory of its regions and journals. */
+  public Path memory() {
+    return base().resolve("memory");
   }
 
   @Override
   void boot(SimulatedProcess started) {
-    started.execute(() -> programs.accept(join(started)));
+    started.execute(
+        () -> {
+          try {
+            node = new Node(started, open(started));
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+          programs.accept(node);
+        });
   }
 
-  @SuppressWarnings("MustBeClosedChecker") // all ends with the process
-  private Node join(SimulatedProcess started) {
-    MetadataClient metadata =
-        new MetadataClient(
-            started,
-            Replicas.at(replicas, network.transportOf(started)),
-            MetadataClientOptions.PATIENT);
-    network.serve(started, address, new RecallHandler(metadata));
-    Membership membership =
-        Membership.join(
-            metadata, new Membership.Identity(name, address.getPort(), address, address));
-    if (!journal.isEmpty()) {
-      try {
-        delegate(metadata, membership);
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
+  private NodeCore open(SimulatedProcess started) throws IOException {
+    Lifetimes lifetimes = started.lifetimes;
+    Transports transports = cluster.transportsOf(started, flags.timeout());
+    RpcDispatcher dispatcher = new RpcDispatcher(false, flags.readOnlyHost());
+    InetSocketAddress data = new InetSocketAddress(address.getAddress(), address.getPort() + 1);
+    MountRecords records = lifetimes.add("records", MountRecords.inMemory(started));
+    lifetimes.add("calls", transports.calls().serve(address, dispatcher));
+    FabricListener listener = lifetimes.add("memory", transports.fabric().listen(data));
+    long key = address.getPort();
+    ProcessSite site =
+        ProcessSite.newBuilder()
+            .setLock(boots + 1)
+            .setDirectory(key)
+            .setHasMemory(Files.exists(base()))
+            .build();
+    Files.createDirectories(base());
+    Session session =
+        Session.join(
+            transports,
+            transports.metadata(cluster.service()),
+            dispatcher,
+            new Membership.Identity(name, key, address, data, flags.readOnlyHost(), false, site),
+            null);
+    session.identify(dispatcher, listener);
+    LentMemoryOptions options = new LentMemoryOptions(memory(), memoryBytes, PIN_BUDGET_BYTES);
+    NodeCore core =
+        new NodeCore(
+            session, dispatcher, new NodeCore.Setup(flags, options, data, cluster.service(), key));
+    LentMemory lent = core.openMemory(records, base());
+    core.openHome();
+    core.openFiles(false);
+    core.openCaches(Path.of("/"));
+    core.resume(lent.stillUsed());
+    return core;
+  }
+
+  /** The dead process keeps its descriptors. So its lock file is replaced, to end the lock. */
+  @Override
+  public void kill() {
+    super.kill();
+    Path lock = memory().resolve("lock");
+    try {
+      if (Files.exists(lock)) {
+        byte[] content = Files.readAllBytes(lock);
+        Files.delete(lock);
+        Files.write(lock, content);
       }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
-    membership.start(() -> new Membership.Load(1 << 30, 0, 0, "simulated"), NO_OPEN_FILES);
-    return new Node(started, metadata, membership);
   }
 
-  private void delegate(MetadataClient metadata, Membership membership) throws IOException {
-    DelegatedDirectories.Service service = metadata.delegationService();
-    NodeId id = membership.node();
-    if (JournalReplay.run(service, id, journal, memory, hosts -> true, () -> {})) {
-      membership.joinAgain();
-    }
-    LocalDirectories directories =
-        new LocalDirectories(service, id, journal, null, memory, JournalBackups.NONE);
-    directories.start();
-    metadata.delegate(directories);
+  /** Ends the node in order, as an unmount does. The calling thread waits for it. */
+  public void stop() {
+    process().lifetimes.close();
+    kill();
+  }
+
+  /** For a host whose node is dead: the next one finds no memory. */
+  public void loseMemory() {
+    boots++;
+    reboot();
   }
 }

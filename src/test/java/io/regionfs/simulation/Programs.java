@@ -1,31 +1,32 @@
 package io.regionfs.simulation;
 
+import io.regionfs.fs.OpenDirectory;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Caller;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
  * What runs on the simulated nodes. Each program stays in one directory for a while, so nodes cache
  * directories, get them for themselves, and have to give them up.
  */
-final class Programs {
+final class Programs implements Faults.Losses {
   private static final int ON_EACH_NODE = 2;
 
   private final Scheduler scheduler;
-  private final Consensus consensus;
+  private final SimulatedCluster cluster;
+  private final Features features;
+  private final Faults faults;
   private final List<Directory> directories = new ArrayList<>();
   private final int movesOneIn;
   private final int changesOneIn;
-
-  /** The last process of each host. */
-  private final Map<String, NodeHost.Node> nodes = new TreeMap<>();
 
   private final List<NodeHost.Node> running = new ArrayList<>();
 
@@ -34,57 +35,85 @@ final class Programs {
 
   private boolean ending;
 
-  private record Files(SharedLock lock, LimitedTree limited) {}
+  private record Files(FileTree shared, LimitedTree limited) {}
 
   private interface Step {
     void take() throws InterruptedException;
   }
 
-  Programs(Scheduler scheduler, Consensus consensus) {
-    this.consensus = consensus;
-    this.scheduler = scheduler;
+  Programs(SimulatedCluster cluster, Features features, Faults faults) {
+    this.cluster = cluster;
+    this.features = features;
+    this.faults = faults;
+    this.scheduler = cluster.scheduler;
     this.movesOneIn = scheduler.oneOf(List.of(3, 30, 200));
     this.changesOneIn = scheduler.oneOf(List.of(2, 5, 30));
   }
 
   /** For a thread of a node that has joined. The first one makes the files. */
   void startOn(NodeHost.Node node) {
-    Files shared = files != null ? files : makeFiles(node);
-    files = shared;
-    nodes.put(node.process().host, node);
+    Files made = files != null ? files : makeFiles(node);
+    files = made;
     for (int i = 0; i < ON_EACH_NODE; i++) {
       Directory[] current = {scheduler.oneOf(directories)};
       repeat(node, () -> current[0] = workIn(current[0], node));
+      Program program = new Program(node);
+      repeat(node, () -> made.shared.work(program));
     }
-    repeat(node, () -> shared.lock.holdForAWhile(node));
-    repeat(node, () -> shared.limited.change(node));
-    repeat(node, () -> directories.get(0).keepOpenForAWhile(node));
+    repeat(node, () -> made.limited.change(node));
+    repeat(node, () -> directories.get(0).keepOpenForAWhile(node, faults));
     // The others soon need a call. This one reads from the cache for as long as that answers.
     Directory watched = directories.get(1);
     if (scheduler.oneIn(2)) {
       repeat(node, () -> watched.readValue(node));
+    }
+    if (features.moves()) {
+      repeat(
+          node,
+          () -> {
+            node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(10_000)));
+            made.shared.changeLayout(node);
+          });
     }
   }
 
   private Files makeFiles(NodeHost.Node node) {
     for (String path : List.of("/d", "/e", "/f", "/d/g")) {
       InodeId parent = path.startsWith("/d/") ? directories.get(0).inode : InodeId.ROOT;
-      InodeId made = make(node, parent, path, FileType.DIRECTORY);
-      directories.add(new Directory(path, made, scheduler));
+      directories.add(
+          new Directory(path, make(node, parent, path), scheduler, features.needsSync()));
     }
-    InodeId file = make(node, InodeId.ROOT, "/lock", FileType.FILE);
-    InodeId top = make(node, InodeId.ROOT, "/limited", FileType.DIRECTORY);
+    InodeId limited = make(node, InodeId.ROOT, "/limited");
     Files made =
         new Files(
-            new SharedLock(file, scheduler),
-            new LimitedTree(node, top, scheduler, consensus::expiries));
-    node.metadata().sync();
+            new FileTree(cluster, features, faults, node, make(node, InodeId.ROOT, "/files")),
+            new LimitedTree(
+                node, limited, scheduler, cluster.consensus::expiries, features.needsSync()));
+    node.files().sync();
     return made;
   }
 
-  private static InodeId make(NodeHost.Node node, InodeId parent, String path, FileType type) {
+  private InodeId make(NodeHost.Node node, InodeId parent, String path) {
     Name name = Name.of(path.substring(path.lastIndexOf('/') + 1));
-    return node.metadata().create(Directory.newInode(node, parent, name, type, 0)).inode();
+    InodeId made = node.files().makeDirectory(parent, name, 0777, new Caller(0, 0, 0)).inode();
+    if (features.copies() > 1) {
+      setAttribute(node, made, "replicas", Integer.toString(features.copies()));
+    }
+    return made;
+  }
+
+  static void setAttribute(NodeHost.Node node, InodeId inode, String name, String value) {
+    byte[] full = ("user.regionfs." + name).getBytes(StandardCharsets.UTF_8);
+    node.files()
+        .setXattr(inode, full, value.getBytes(StandardCharsets.UTF_8), 0, new Caller(0, 0, 0));
+  }
+
+  static List<Name> list(NodeHost.Node node, InodeId directory) {
+    List<byte[]> names = new ArrayList<>();
+    try (OpenDirectory listing = node.files().openDirectory(directory)) {
+      listing.list(0, (name, inode, type, cookie) -> names.add(name));
+    }
+    return names.stream().skip(2).map(Name::of).toList();
   }
 
   private Directory workIn(Directory directory, NodeHost.Node node) {
@@ -122,9 +151,19 @@ final class Programs {
             });
   }
 
-  /** On how many hosts a living node has started its programs. */
-  long livingNodes() {
-    return nodes.values().stream().filter(node -> !node.process().isDead()).count();
+  boolean hasFiles() {
+    return files != null;
+  }
+
+  @Override
+  public void onPowerLoss(NodeHost host) {
+    directories.forEach(directory -> directory.onPowerLoss(host.node().process()));
+    beforeReturn(host);
+  }
+
+  @Override
+  public void beforeReturn(NodeHost host) {
+    Objects.requireNonNull(files).shared.noteLosses(host.id());
   }
 
   /** Programs end after their present call. */
@@ -132,25 +171,37 @@ final class Programs {
     ending = true;
   }
 
-  /** The hosts on which a program has not ended. */
-  List<String> busyHosts() {
-    return running.stream()
-        .map(NodeHost.Node::process)
-        .filter(process -> !process.isDead())
-        .map(process -> process.host)
-        .distinct()
-        .toList();
+  boolean haveEnded() {
+    running.removeIf(node -> node.process().isDead());
+    return running.isEmpty();
   }
 
   /** Has each node read everything, so that a lost change shows. */
   void readAll() {
-    for (NodeHost.Node node : nodes.values()) {
+    Files made = Objects.requireNonNull(files);
+    for (NodeHost host : cluster.nodes) {
+      NodeHost.Node node = host.node();
       start(node, () -> directories.forEach(directory -> directory.readAll(node)));
-      start(node, () -> Objects.requireNonNull(files).limited.check(node));
+      start(node, () -> made.limited.check(node));
+      start(node, () -> made.shared.readAll(new Program(node)));
+    }
+  }
+
+  /** Removes all that a directory contains. */
+  static void removeAll(NodeHost.Node node, InodeId directory) {
+    for (Name name : list(node, directory)) {
+      Attributes found = node.metadata().lookup(directory, name);
+      if (found.type() == FileType.DIRECTORY) {
+        removeAll(node, found.inode());
+        node.files().rmdir(directory, name);
+      } else {
+        node.files().unlink(directory, name);
+      }
     }
   }
 
   void check() {
     directories.forEach(Directory::check);
+    Objects.requireNonNull(files).shared.compareCopies();
   }
 }

@@ -10,7 +10,7 @@ import io.regionfs.proto.Reply;
 import java.time.Duration;
 
 /** Runs the real metadata service. */
-final class ReplicaHost extends Host {
+public final class ReplicaHost extends Host {
   private final Network network;
   private final Consensus consensus;
   private final MetadataOptions options;
@@ -36,16 +36,17 @@ final class ReplicaHost extends Host {
             null,
             network.transportOf(started),
             new CompositeMeterRegistry());
-    network.serve(
-        started,
-        address,
-        (request, responder) -> {
-          if (request.hasAdministration()) {
-            responder.reply(whoLeads(log.leadership()));
-          } else {
-            service.handle(request, responder);
-          }
-        });
+    var unused =
+        network.serve(
+            started,
+            address,
+            (request, responder) -> {
+              if (request.hasAdministration()) {
+                responder.reply(whoLeads(log.leadership()));
+              } else {
+                service.handle(request, responder);
+              }
+            });
   }
 
   /** Nodes ask the engine that when their leader is silent. */

@@ -1,5 +1,6 @@
 package io.regionfs.simulation;
 
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -12,30 +13,43 @@ import java.util.Queue;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The time of a simulation, and the order of all that happens in it. Code that waits has threads of
  * its own, but only one thread has the turn. When it waits, it runs the next events itself, until
- * one of them gives the turn to a thread. So the seed decides everything.
+ * one of them gives the turn to a thread. So the seed decides everything. The thread that has made
+ * this object is one of them, so a test can call the simulated code.
  */
 final class Scheduler implements AutoCloseable {
+  /** A test that waits beyond this time hangs. */
+  private static final Duration LONGEST = Duration.ofMinutes(30);
+
+  private static final int WAITS_BETWEEN_CHECKS = 256;
+
   final Random random;
   final Story story = new Story(this::now);
 
   private final Queue<Event> events =
       new PriorityQueue<>(Comparator.comparingLong(Event::at).thenComparingLong(Event::number));
-  private final Semaphore mainTurn = new Semaphore(0);
+  private final Thread mainThread = Thread.currentThread();
+  private final Strand main = new Strand();
   private final List<Strand> strands = new ArrayList<>();
   private final Deque<Strand> idle = new ArrayDeque<>();
   private long now;
+  private boolean closing;
+  private boolean stuck;
   private long scheduled;
+  private long moments;
+  private long waits;
 
   /** Whose code runs, or runs after the present event. Null: only events do. */
-  private @Nullable Strand current;
+  private @Nullable Strand current = main;
 
-  /** When the turn goes back to the thread that has called {@link #runUntil}. */
+  /** When the turn goes back to the main thread. */
   private BooleanSupplier isOver = () -> true;
 
   private record Event(long at, long number, Runnable action) {}
@@ -48,6 +62,11 @@ final class Scheduler implements AutoCloseable {
   /** In nanoseconds since the start. */
   long now() {
     return now;
+  }
+
+  /** A number that is larger at each call. It orders what happens at the same time. */
+  long moment() {
+    return ++moments;
   }
 
   void after(long nanos, Runnable action) {
@@ -73,17 +92,18 @@ final class Scheduler implements AutoCloseable {
   /** Returns false if the condition does not hold in time, or if something has gone wrong. */
   boolean runUntil(BooleanSupplier condition, Duration most) {
     long end = now + most.toNanos();
-    run(() -> story.hasFailed() || condition.getAsBoolean() || events.element().at > end);
+    after(most.toNanos(), () -> {});
+    run(() -> story.hasFailed() || condition.getAsBoolean() || now >= end);
     return !story.hasFailed() && condition.getAsBoolean();
   }
 
   private void run(BooleanSupplier until) {
     isOver = until;
-    passTurn(mainTurn);
+    passTurn(main);
   }
 
-  /** Returns when the thread of this semaphore has the turn again. */
-  private void passTurn(Semaphore own) {
+  /** Returns when this thread has the turn again. */
+  private void passTurn(Strand own) {
     current = null;
     while (current == null && !isOver.getAsBoolean()) {
       Event next = events.remove();
@@ -94,10 +114,61 @@ final class Scheduler implements AutoCloseable {
         story.fail(e);
       }
     }
-    Semaphore next = current == null ? mainTurn : current.turn;
+    Strand next = current == null ? main : current;
+    current = next;
     if (!next.equals(own)) {
-      next.release();
-      own.acquireUninterruptibly();
+      next.turn.release();
+      if (own.equals(main)) {
+        watchOthers();
+      } else {
+        own.turn.acquireUninterruptibly();
+      }
+    }
+  }
+
+  /** A thread that waits without the scheduler keeps the turn for ever. */
+  private void watchOthers() {
+    try {
+      for (long before = -1; !main.turn.tryAcquire(10, TimeUnit.SECONDS); before = scheduled) {
+        if (scheduled == before) {
+          stuck = true;
+          throw new AssertionError("the simulation is stuck:\n" + stacks());
+        }
+      }
+    } catch (InterruptedException e) {
+      throw new AssertionError("the simulation is interrupted", e);
+    }
+  }
+
+  /** If so, nothing can be freed. */
+  boolean isStuck() {
+    return stuck;
+  }
+
+  /** Where the threads of living processes are. */
+  String stacks() {
+    StringBuilder text = new StringBuilder();
+    for (Strand strand : strands) {
+      if (strand.process != null && !strand.process.isDead()) {
+        text.append("\n").append(strand.process.host).append(" ").append(strand.getName());
+        Stream.of(strand.getStackTrace())
+            .filter(at -> !at.getClassName().matches("(java|jdk)\\..*|.*\\.Scheduler.*"))
+            .forEach(at -> text.append("\n  at ").append(at));
+      }
+    }
+    return text.toString();
+  }
+
+  /** A sample, because it is slow. Another thread that needed the monitor would keep the turn. */
+  private void checkForMonitors() {
+    if (++waits % WAITS_BETWEEN_CHECKS == 0) {
+      long[] self = {Thread.currentThread().getId()};
+      for (var held :
+          ManagementFactory.getThreadMXBean()
+              .getThreadInfo(self, true, false)[0]
+              .getLockedMonitors()) {
+        story.fail(new AssertionError("a wait under the monitor of " + held.getLockedStackFrame()));
+      }
     }
   }
 
@@ -114,31 +185,33 @@ final class Scheduler implements AutoCloseable {
     current = strand;
   }
 
-  /** Ends the threads of a process that is dead. */
-  void unwind(SimulatedProcess process) {
-    for (Strand strand : strands) {
-      if (process.equals(strand.process)) {
-        after(0, strand.resumption());
-      }
-    }
-  }
-
-  /** Whether the code that runs belongs to a dead process, which catches its end in a future. */
-  boolean isUnwinding() {
-    return current != null && current.process != null && current.process.isDead();
+  /** Whether the simulation is over, and the code of dead processes only frees what it holds. */
+  boolean isClosing() {
+    return closing;
   }
 
   boolean owns(Thread thread) {
-    return thread instanceof Strand strand && strands.contains(strand);
+    return thread.equals(mainThread)
+        || (thread instanceof Strand strand && strands.contains(strand));
+  }
+
+  /** Whether the code that runs cannot wait, because it has no thread. */
+  boolean isInEvent() {
+    return current == null;
   }
 
   Strand currentStrand() {
     return Objects.requireNonNull(current, "an event waits");
   }
 
-  /** All processes have to be dead. */
+  /**
+   * All processes have to be dead. Their threads end only now, because their {@code finally} blocks
+   * would have changed what a killed process leaves behind.
+   */
   @Override
   public void close() {
+    closing = true;
+    strands.forEach(strand -> after(0, strand.resumption()));
     run(() -> idle.size() == strands.size());
     idle.forEach(strand -> strand.turn.release());
   }
@@ -178,18 +251,33 @@ final class Scheduler implements AutoCloseable {
         task = null;
         process = null;
         idle.push(this);
-        passTurn(turn);
+        passTurn(this);
       }
     }
 
     /** Waits for {@link #wake}, an interrupt, or this time. May also end without a reason. */
     void block(long mostNanos) {
-      SimulatedProcess own = Objects.requireNonNull(process);
-      own.checkAlive();
+      checkAlive();
       waitNumber = ++scheduled;
       wakeAfter(mostNanos);
-      passTurn(turn);
-      own.checkAlive();
+      if (equals(main)) {
+        Scheduler.this.run(() -> story.hasFailed() || now > LONGEST.toNanos());
+        if (waitNumber != 0) {
+          waitNumber = 0;
+          story.fail("the test still waits");
+          throw new AssertionError(story.failure().orElseThrow());
+        }
+      } else {
+        checkForMonitors();
+        passTurn(this);
+      }
+      checkAlive();
+    }
+
+    private void checkAlive() {
+      if (closing) {
+        throw new Killed();
+      }
     }
 
     void wake() {
@@ -199,6 +287,8 @@ final class Scheduler implements AutoCloseable {
     private void wakeAfter(long nanos) {
       if (waitNumber != 0 && process != null) {
         process.after(nanos, resumption());
+      } else if (waitNumber != 0) {
+        after(nanos, resumption());
       }
     }
 

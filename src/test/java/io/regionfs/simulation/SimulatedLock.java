@@ -28,21 +28,21 @@ final class SimulatedLock implements Lock {
 
   @Override
   public void lock() {
+    maybePreempt();
+    while (!takeOrQueue()) {
+      scheduler.currentStrand().block(Long.MAX_VALUE);
+    }
+  }
+
+  private void maybePreempt() {
     if (!process.isDead() && holds == 0 && process.random().nextInt(PREEMPTED_ONE_IN) == 0) {
       scheduler.currentStrand().block(process.random().nextInt(300_000));
-    }
-    while (!tryLock()) {
-      waiting.add(scheduler.currentStrand());
-      scheduler.currentStrand().block(Long.MAX_VALUE);
     }
   }
 
   @Override
   public void lockInterruptibly() throws InterruptedException {
-    if (Thread.interrupted()) {
-      throw new InterruptedException();
-    }
-    lock();
+    boolean unused = tryLock(Long.MAX_VALUE, TimeUnit.NANOSECONDS);
   }
 
   @Override
@@ -56,8 +56,20 @@ final class SimulatedLock implements Lock {
   }
 
   @Override
-  public boolean tryLock(long time, TimeUnit unit) {
-    throw new UnsupportedOperationException("no simulated code needs it");
+  public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
+    if (Thread.interrupted()) {
+      throw new InterruptedException();
+    }
+    maybePreempt();
+    return process.waitUntil(this::takeOrQueue, unit.toNanos(time));
+  }
+
+  private boolean takeOrQueue() {
+    if (tryLock()) {
+      return true;
+    }
+    waiting.add(scheduler.currentStrand());
+    return false;
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.regionfs.simulation;
 
+import io.micrometer.core.instrument.Timer;
+import io.regionfs.client.Lifetimes;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
@@ -8,15 +10,19 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReadWriteLock;
 import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 
-/** A process with a clock of its own, which can be stopped and killed. */
-final class SimulatedProcess implements Environment {
+/** A process with the clock of its host, which can be stopped and killed. */
+public final class SimulatedProcess implements Environment {
   private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
 
   /** Two clocks run less than 5 % apart, which the leases allow for. */
   private static final double MOST_DRIFT = 0.024;
+
+  /** What the process holds of the real machine. Closed when the simulation is over. */
+  final Lifetimes lifetimes = new Lifetimes();
 
   final String host;
 
@@ -25,15 +31,31 @@ final class SimulatedProcess implements Environment {
   private final double speed;
   private final long bootNanos;
   private final List<Runnable> deferred = new ArrayList<>();
+  private final List<Runnable> atDeath = new ArrayList<>();
+  private int waitsSinceDeath;
   private boolean paused;
   private boolean dead;
 
+  /** The first process after the boot of its host. */
   SimulatedProcess(Scheduler scheduler, String host) {
+    this(
+        scheduler,
+        host,
+        1 + MOST_DRIFT * (scheduler.random.nextInt(3) - 1),
+        scheduler.random.nextLong(1L << 50));
+  }
+
+  private SimulatedProcess(Scheduler scheduler, String host, double speed, long bootNanos) {
     this.scheduler = scheduler;
     this.host = host;
     this.random = new Random(scheduler.random.nextLong());
-    this.speed = 1 + MOST_DRIFT * (random.nextInt(3) - 1);
-    this.bootNanos = random.nextLong(1L << 50);
+    this.speed = speed;
+    this.bootNanos = bootNanos;
+  }
+
+  /** Another process with the same clock. */
+  SimulatedProcess successor() {
+    return new SimulatedProcess(scheduler, host, speed, bootNanos);
   }
 
   /** How long a thread takes to get a processor. */
@@ -69,12 +91,12 @@ final class SimulatedProcess implements Environment {
     }
   }
 
-  void pause() {
+  public void pause() {
     paused = true;
   }
 
   /** What was due meanwhile happens in any order. */
-  void resume() {
+  public void resume() {
     paused = false;
     deferred.forEach(event -> after(wakeUpNanos(scheduler), event));
     deferred.clear();
@@ -82,7 +104,25 @@ final class SimulatedProcess implements Environment {
 
   void kill() {
     dead = true;
-    scheduler.unwind(this);
+    atDeath.forEach(Runnable::run);
+    atDeath.clear();
+  }
+
+  /** For what the kernel does when a process ends. */
+  void atDeath(Runnable action) {
+    atDeath.add(action);
+  }
+
+  /** Frees memory and descriptors. What would wait for others is left out. */
+  void release() {
+    while (true) {
+      try {
+        lifetimes.close();
+        return;
+      } catch (Scheduler.Killed e) {
+        // The next one may need nobody.
+      }
+    }
   }
 
   /** The time of the simulation in which so much passes here. */
@@ -129,7 +169,15 @@ final class SimulatedProcess implements Environment {
   }
 
   @Override
+  public ReadWriteLock newReadWriteLock() {
+    return new SimulatedReadWriteLock(scheduler, this);
+  }
+
+  @Override
   public boolean await(CompletableFuture<?> future, Duration most) throws InterruptedException {
+    if (scheduler.isClosing() && most.toDays() == 0 && ++waitsSinceDeath % 8 != 0) {
+      return future.isDone();
+    }
     Scheduler.Strand self = scheduler.currentStrand();
     var unused = future.whenComplete((value, failure) -> self.wake());
     return waitUntil(future::isDone, most.toNanos());

@@ -11,6 +11,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.threads.ManualEnvironment;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -93,6 +94,22 @@ class AllowancesTest {
   private static void refused(Errno errno, ThrowingCallable call) {
     assertThatThrownBy(call)
         .isInstanceOfSatisfying(FsException.class, e -> assertThat(e.errno()).isEqualTo(errno));
+  }
+
+  @Test
+  void aSurplusIsGivenBackAndThenNothingPolls() throws Exception {
+    ManualEnvironment time = LentMemoryFixture.withoutThreads();
+    home.restart(time);
+    home.memory.limitBy(service, Duration.ZERO);
+    try (Region one = region(1)) {
+      one.write(0, bytes, 0, 4 * PAGE);
+      one.write(4 * PAGE, bytes, 0, PAGE);
+      assertThat(service.used()).isEqualTo(9 * PAGE);
+      time.pass(Duration.ofSeconds(1));
+      assertThat(service.used()).isEqualTo(5 * PAGE);
+      time.pass(Duration.ofSeconds(11));
+      assertThat(time.timers()).isZero();
+    }
   }
 
   @Test

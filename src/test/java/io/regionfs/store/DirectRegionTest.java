@@ -7,6 +7,7 @@ import io.regionfs.data.DirectRegions;
 import io.regionfs.data.RegionConcurrencyContract;
 import io.regionfs.data.Regions;
 import io.regionfs.model.NodeId;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -27,7 +28,12 @@ class DirectRegionTest extends RegionConcurrencyContract {
     directories.add(directory);
     LentMemoryOptions options = new LentMemoryOptions(directory, capacityBytes, capacityBytes);
     LentMemory memory =
-        LentMemory.open(options, fabric, LentMemoryFixture.SELF, AnonymousBuffer::new);
+        LentMemory.open(
+            SystemEnvironment.ofProcess(),
+            options,
+            fabric,
+            LentMemoryFixture.SELF,
+            AnonymousBuffer::new);
     memories.add(memory);
     DirectRegions way = new DirectRegions(memory, memory);
     ways.add(way);

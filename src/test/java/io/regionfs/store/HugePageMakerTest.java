@@ -13,10 +13,12 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.OwnTmpfs;
 import io.regionfs.testing.Rounds;
+import io.regionfs.threads.ManualEnvironment;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -34,6 +36,7 @@ class HugePageMakerTest {
   private static final long BUDGET = 64L << 20;
   private static final InodeId INODE = new InodeId(7);
 
+  private final ManualEnvironment time = LentMemoryFixture.withoutThreads();
   private final FakeFabric fabric = new FakeFabric();
   private final AnonymousBuffer buffer = new AnonymousBuffer(4 << 20);
   private Path directory = Path.of("");
@@ -53,7 +56,7 @@ class HugePageMakerTest {
     assertThat(OwnTmpfs.mount(files, BUDGET, "advise")).isTrue();
     LentMemoryOptions options =
         new LentMemoryOptions(directory, files, BUDGET, false, BUDGET, 1 << 10, 1 << 10);
-    memory = LentMemory.open(options, fabric, LentMemoryFixture.SELF, AnonymousBuffer::new);
+    memory = LentMemory.open(time, options, fabric, LentMemoryFixture.SELF, AnonymousBuffer::new);
     maker = memory.hugePages();
     region = memory.open(INODE, LentMemoryFixture.HOME, true);
     assumeTrue(canMake(), "this kernel makes no huge pages on demand (it takes Linux 6.1)");
@@ -157,6 +160,27 @@ class HugePageMakerTest {
     } finally {
       LibC.INSTANCE.munmap(address, 4L * HUGE);
     }
+  }
+
+  @Test
+  void roundsAreMadeOnlyWhileMemoryMayChange() throws Exception {
+    maker.start();
+    time.pass(Duration.ofSeconds(1));
+    assertThat(time.timers()).isZero();
+    write(0, LentMemoryFixture.pattern(HUGE, 3));
+    time.pass(Duration.ofSeconds(2));
+    assertThat(hugeBytes()).isEqualTo(HUGE);
+    assertThat(time.timers()).isZero();
+    try (BackingFile direct = region.passThrough();
+        RandomAccessFile kernel = new RandomAccessFile(file().toFile(), "rw")) {
+      assertThat(direct).isNotNull();
+      time.pass(Duration.ofSeconds(5));
+      kernel.write(LentMemoryFixture.pattern(2 * HUGE, 4));
+      time.pass(Duration.ofSeconds(2));
+      assertThat(hugeBytes()).isEqualTo(2L * HUGE);
+    }
+    time.pass(Duration.ofSeconds(5));
+    assertThat(time.timers()).isZero();
   }
 
   @Test

@@ -7,6 +7,9 @@ import io.regionfs.data.Region;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.ManualEnvironment;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -41,7 +44,18 @@ public final class LentMemoryFixture implements AutoCloseable {
     directory = newDirectory();
     options =
         new LentMemoryOptions(directory, budgetBytes, pinBudgetBytes, maxExposures, maxMappings);
-    memory = LentMemory.open(options, fabric, SELF, AnonymousBuffer::new);
+    memory =
+        LentMemory.open(SystemEnvironment.ofProcess(), options, fabric, SELF, AnonymousBuffer::new);
+  }
+
+  /** The work of its timers is done when {@link ManualEnvironment#pass} returns. */
+  static ManualEnvironment withoutThreads() {
+    return new ManualEnvironment() {
+      @Override
+      public void execute(Runnable task) {
+        task.run();
+      }
+    };
   }
 
   public static Path newDirectory() throws IOException {
@@ -54,8 +68,12 @@ public final class LentMemoryFixture implements AutoCloseable {
   }
 
   public void restart() throws IOException {
+    restart(memory.environment());
+  }
+
+  public void restart(Environment environment) throws IOException {
     memory.close();
-    memory = LentMemory.open(options, fabric, SELF, AnonymousBuffer::new);
+    memory = LentMemory.open(environment, options, fabric, SELF, AnonymousBuffer::new);
   }
 
   public Region open(long inode) {

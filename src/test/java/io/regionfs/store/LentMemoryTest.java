@@ -11,6 +11,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -99,7 +100,11 @@ class LentMemoryTest {
       assertThatThrownBy(
               () ->
                   LentMemory.open(
-                      options, host.fabric, LentMemoryFixture.SELF, AnonymousBuffer::new))
+                      SystemEnvironment.ofProcess(),
+                      options,
+                      host.fabric,
+                      LentMemoryFixture.SELF,
+                      AnonymousBuffer::new))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("in use by another mount");
       assertThat(MemoryDirectory.delete(host.directory)).isFalse();
@@ -113,12 +118,23 @@ class LentMemoryTest {
     FakeFabric fabric = new FakeFabric();
     for (String name : List.of("old", "kept", "busy")) {
       LentMemoryOptions options = new LentMemoryOptions(base.resolve(name), MIB, MIB);
-      LentMemory.open(options, fabric, LentMemoryFixture.SELF, AnonymousBuffer::new).close();
+      LentMemory.open(
+              SystemEnvironment.ofProcess(),
+              options,
+              fabric,
+              LentMemoryFixture.SELF,
+              AnonymousBuffer::new)
+          .close();
     }
     Files.createDirectory(base.resolve("foreign"));
     LentMemoryOptions options = new LentMemoryOptions(base.resolve("busy"), MIB, MIB);
     try (LentMemory busy =
-        LentMemory.open(options, fabric, LentMemoryFixture.SELF, AnonymousBuffer::new)) {
+        LentMemory.open(
+            SystemEnvironment.ofProcess(),
+            options,
+            fabric,
+            LentMemoryFixture.SELF,
+            AnonymousBuffer::new)) {
       assertThat(MemoryDirectory.deleteOthers(base, "kept")).isEqualTo(1);
       assertThat(busy.status().regions()).isZero();
     }

@@ -6,6 +6,7 @@ import io.regionfs.data.AnonymousBuffer;
 import io.regionfs.data.RegionConcurrencyContract;
 import io.regionfs.data.Regions;
 import io.regionfs.model.NodeId;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -25,7 +26,12 @@ class LocalRegionTest extends RegionConcurrencyContract {
     directories.add(directory);
     LentMemoryOptions options = new LentMemoryOptions(directory, capacityBytes, capacityBytes);
     LentMemory memory =
-        LentMemory.open(options, fabric, LentMemoryFixture.SELF, AnonymousBuffer::new);
+        LentMemory.open(
+            SystemEnvironment.ofProcess(),
+            options,
+            fabric,
+            LentMemoryFixture.SELF,
+            AnonymousBuffer::new);
     memories.add(memory);
     return memory;
   }

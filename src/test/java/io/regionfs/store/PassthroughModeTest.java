@@ -12,6 +12,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -214,7 +215,12 @@ class PassthroughModeTest {
     file.close();
     LentMemoryOptions options = new LentMemoryOptions(copy, 64 << 20, 64 << 20);
     try (LentMemory found =
-            LentMemory.open(options, home.fabric, LentMemoryFixture.SELF, AnonymousBuffer::new);
+            LentMemory.open(
+                SystemEnvironment.ofProcess(),
+                options,
+                home.fabric,
+                LentMemoryFixture.SELF,
+                AnonymousBuffer::new);
         Region again = found.open(INODE, HOME, false)) {
       assertThat(again.stat().size()).isEqualTo(20_050);
       assertThat(again.stat().allocatedBytes()).isEqualTo(Pages.up(20_050));

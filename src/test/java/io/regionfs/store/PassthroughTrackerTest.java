@@ -1,6 +1,7 @@
 package io.regionfs.store;
 
 import static io.regionfs.store.LentMemoryFixture.pattern;
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,10 +14,8 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.Objects;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -66,14 +65,6 @@ class PassthroughTrackerTest {
   private void writeAtEnd(int fd, byte[] data) {
     Memory.put(home.buffer.address(), data, 0, data.length);
     assertThat(C.write(fd, home.buffer.address(), data.length)).isEqualTo(data.length);
-  }
-
-  private static void await(BooleanSupplier condition) {
-    long deadline = System.nanoTime() + Duration.ofSeconds(20).toNanos();
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - deadline).isNegative();
-      Thread.onSpinWait();
-    }
   }
 
   @Test

@@ -7,6 +7,7 @@ import io.regionfs.data.Region;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.threads.ManualEnvironment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -32,7 +33,17 @@ class RegionTimesTest {
     directory = LentMemoryFixture.newDirectory();
     LentMemoryOptions options = new LentMemoryOptions(directory, 1 << 20, 1 << 20);
     memory =
-        LentMemory.open(options, fabric, LentMemoryFixture.SELF, AnonymousBuffer::new, () -> clock);
+        LentMemory.open(
+            new ManualEnvironment() {
+              @Override
+              public Instant timeOfDay() {
+                return clock;
+              }
+            },
+            options,
+            fabric,
+            LentMemoryFixture.SELF,
+            AnonymousBuffer::new);
     region = memory.open(new InodeId(5), HOME, true);
   }
 

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.data.Slot;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Connection;
@@ -24,6 +25,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -56,7 +58,8 @@ abstract class SizeWordContract {
     address = Memory.allocate(Slot.BYTES);
     Memory.fill(address, Slot.BYTES, (byte) 0);
     memory = fabric.register(address, Slot.BYTES, Access.REMOTE_WRITE);
-    LoopbackAtomics other = new LoopbackAtomics(fabric, listener.address(), PATIENCE);
+    LoopbackAtomics other =
+        new LoopbackAtomics(SystemEnvironment.ofProcess(), fabric, listener.address(), PATIENCE);
     otherHost = other;
     seenByOther = word(other);
   }
@@ -111,7 +114,8 @@ abstract class SizeWordContract {
 
   @Test
   void noGrowthIsLostWhileBothUseTheDevice() throws Exception {
-    try (LoopbackAtomics home = new LoopbackAtomics(fabric, listener.address(), PATIENCE)) {
+    try (LoopbackAtomics home =
+        new LoopbackAtomics(SystemEnvironment.ofProcess(), fabric, listener.address(), PATIENCE)) {
       assertThat(losesGrowth(home, ROUNDS)).isFalse();
     }
   }
@@ -127,10 +131,7 @@ abstract class SizeWordContract {
             () -> {
               Random pauses = new Random(seed + 1);
               while (!done.get()) {
-                long until = System.nanoTime() + pauses.nextInt(3_000_000);
-                while (System.nanoTime() < until) {
-                  Thread.onSpinWait();
-                }
+                LockSupport.parkNanos(pauses.nextInt(3_000_000));
                 Connection made = lastMade.getAndSet(null);
                 if (made != null) {
                   made.close();
@@ -144,7 +145,9 @@ abstract class SizeWordContract {
                 seenByOther.growTo(Slot.sizeOf(seenByOther.get()) + 1);
               }
             });
-    try (LoopbackAtomics home = new LoopbackAtomics(watched(), listener.address(), PATIENCE)) {
+    try (LoopbackAtomics home =
+        new LoopbackAtomics(
+            SystemEnvironment.ofProcess(), watched(), listener.address(), PATIENCE)) {
       SizeWord atHome = word(home);
       for (int i = 1; i <= 100; i++) {
         long size = random.nextInt(1 << 20);
@@ -191,7 +194,9 @@ abstract class SizeWordContract {
   @Test
   void aDeviceThatCannotIsAnErrorAndChangesNothing() {
     listener.close();
-    LoopbackAtomics home = new LoopbackAtomics(fabric, listener.address(), Duration.ofMillis(100));
+    LoopbackAtomics home =
+        new LoopbackAtomics(
+            SystemEnvironment.ofProcess(), fabric, listener.address(), Duration.ofMillis(100));
     SizeWord atHome = word(home);
     assertThatThrownBy(() -> atHome.growTo(5000))
         .isInstanceOf(FsException.class)

@@ -7,6 +7,7 @@ import io.regionfs.data.AnonymousBuffer;
 import io.regionfs.data.Region;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -52,7 +53,12 @@ class StoredMemoryTest {
     LentMemoryOptions options =
         new LentMemoryOptions(lent, lent.resolve("bytes"), BUDGET, false, BUDGET, 1024, 1024);
     try (LentMemory memory =
-        LentMemory.open(options, new FakeFabric(), LentMemoryFixture.SELF, AnonymousBuffer::new)) {
+        LentMemory.open(
+            SystemEnvironment.ofProcess(),
+            options,
+            new FakeFabric(),
+            LentMemoryFixture.SELF,
+            AnonymousBuffer::new)) {
       assertThat(memory.status().regions()).isEqualTo(REGIONS);
       assertThat(text(memory, TEXT)).isEqualTo("some text\n");
       assertThat(text(memory, HELLO)).isEqualTo("hello, region\n");

@@ -8,18 +8,20 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class PollingTest {
-  private static final Duration LONG = Duration.ofHours(1);
 
   @Test
   void asksUntilTheConditionHolds() {
     AtomicInteger asked = new AtomicInteger();
-    Polling.until("the third time", LONG, Duration.ZERO, () -> asked.incrementAndGet() == 3);
+    Polling.await("the third time", () -> asked.incrementAndGet() == 3);
     assertThat(asked).hasValue(3);
   }
 
   @Test
-  void anAnswerThatStaysWrongIsNoTimeOut() {
-    assertThatThrownBy(() -> Polling.until("it is free", Duration.ZERO, Duration.ZERO, () -> false))
+  void anAnswerThatStaysWrongIsShown() {
+    assertThatThrownBy(
+            () ->
+                Polling.awaitPassed(
+                    Duration.ZERO, () -> assertThat("used").isEqualTo("it is free")))
         .isExactlyInstanceOf(AssertionError.class)
         .hasMessageContaining("it is free");
   }
@@ -27,7 +29,7 @@ class PollingTest {
   @Test
   void theDeadlineOfTheWholeTestDoesNotHideTheWrongAnswer() {
     Thread.currentThread().interrupt();
-    assertThatThrownBy(() -> Polling.until("it is free", LONG, LONG, () -> false))
+    assertThatThrownBy(() -> Polling.await("it is free", () -> false))
         .isExactlyInstanceOf(AssertionError.class);
     assertThat(Thread.interrupted()).isTrue();
   }
@@ -35,10 +37,10 @@ class PollingTest {
   @Test
   void aMissingAnswerStaysATimeOut() {
     TimedOut late = new TimedOut("it hangs");
-    Runnable hangs =
+    Polling.Assertions hangs =
         () -> {
           throw late;
         };
-    assertThatThrownBy(() -> Polling.untilPassed(LONG, LONG, hangs)).isSameAs(late);
+    assertThatThrownBy(() -> Polling.awaitPassed(hangs)).isSameAs(late);
   }
 }

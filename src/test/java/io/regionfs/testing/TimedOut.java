@@ -1,10 +1,6 @@
 package io.regionfs.testing;
 
-/**
- * A call or a program has not answered in time, which an overloaded machine can cause. {@code
- * scripts/test --retry} runs such a test once more, so this is never thrown for an answer that is
- * wrong, or stays so ({@link Polling}).
- */
+/** A call or a program has not answered in time. {@link Polling} does not ask it again. */
 public final class TimedOut extends AssertionError {
   public TimedOut(String message) {
     super(message);

@@ -9,6 +9,7 @@ import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReadWriteLock;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -87,6 +88,11 @@ public class ManualEnvironment implements Environment {
   @Override
   public Lock newLock() {
     return threads.newLock();
+  }
+
+  @Override
+  public ReadWriteLock newReadWriteLock() {
+    return threads.newReadWriteLock();
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.regionfs.threads;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -44,6 +45,20 @@ class WorkersTest {
         .isInstanceOf(OutOfMemoryError.class);
     CompletableFuture.runAsync(() -> seen.add("next"), workers).get();
     assertThat(seen).containsExactly("next");
+  }
+
+  @Test
+  void aScheduledTaskRunsWhenItIsDueUnlessTheWorkersAreClosed() throws Exception {
+    ManualEnvironment time = new ManualEnvironment();
+    Workers workers = new Workers(time, "timed", 1);
+    workers.schedule(Duration.ofHours(1), () -> seen.add(Thread.currentThread().getName()));
+    workers.schedule(Duration.ofHours(2), () -> seen.add("too late"));
+    time.pass(Duration.ofHours(1));
+    CompletableFuture.runAsync(() -> seen.add("next"), workers).get();
+    workers.closeAndAwait(Duration.ofMinutes(1));
+    assertThat(workers.ended()).isDone();
+    time.pass(Duration.ofHours(1));
+    assertThat(seen).containsExactly("timed", "next");
   }
 
   @Test

@@ -129,12 +129,12 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
         .values()
         .forEach(part -> versions.putAll(part.versions()));
     StagedInput input = new StagedInput(resolved(outside).toString(), versions);
-    agents.all(step, keepers(plan), AgentCall.STORE_INPUT, host -> input);
+    agents.all(step, hostsWithInput(plan), AgentCall.STORE_INPUT, host -> input);
   }
 
   /** Without a record, all files count as changed. */
   StagedInput storedInput(ClusterPlan plan) throws InterruptedException {
-    for (String host : keepers(plan)) {
+    for (String host : hostsWithInput(plan)) {
       StagedInput input =
           agents
               .each("looking for changes", List.of(host), AgentCall.INPUT, one -> Agents.NOTHING)
@@ -148,7 +148,7 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
   }
 
   /** The record of the input lives as long as the metadata does. */
-  private static List<String> keepers(ClusterPlan plan) {
+  private static List<String> hostsWithInput(ClusterPlan plan) {
     return plan.replicas().stream().map(ClusterPlan.Replica::host).toList();
   }
 

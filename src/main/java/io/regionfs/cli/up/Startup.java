@@ -129,9 +129,8 @@ final class Startup {
     }
 
     ClusterPlan plan = withHosts(running.orElseGet(() -> newPlan(network)), running, network);
-    String keeper = (members.isEmpty() ? hosts : members).get(0);
-    String secret =
-        agents.one("making the secret", keeper, AgentCall.SECRET, Agents.NOTHING).text();
+    String first = (members.isEmpty() ? hosts : members).get(0);
+    String secret = agents.one("making the secret", first, AgentCall.SECRET, Agents.NOTHING).text();
     List<String> added = hosts.stream().filter(host -> !members.contains(host)).toList();
     long lentBytes;
     try {
@@ -139,7 +138,7 @@ final class Startup {
       exchangeFiles(agents, hosts, added);
     } catch (CommandException e) {
       if (running.isPresent()) {
-        withdraw(agents, keeper, added);
+        withdraw(agents, first, added);
       }
       throw e;
     }

@@ -4,7 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.posix.ShellWords;
-import io.regionfs.proto.Origin;
+import io.regionfs.proto.ProcessSite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -118,8 +118,8 @@ public final class NodeState {
    * What lets the metadata service tell a restart of this node from a clone. To be called with the
    * state directory locked.
    */
-  public Origin origin(Path memory) throws IOException {
-    return Origin.newBuilder()
+  public ProcessSite site(Path memory) throws IOException {
+    return ProcessSite.newBuilder()
         .setLock(StateLock.mark(directory))
         .setDirectory((Long) Files.getAttribute(directory, "unix:ino"))
         .setHasMemory(LentFiles.count(memory) > 0)

@@ -67,8 +67,8 @@ public final class RunningMounts {
     return directory.resolve(Integer.toHexString(mountPoint.hashCode()) + ".sock");
   }
 
-  /** The file of the {@link io.regionfs.restart.HolderNote} of this mount point. */
-  public Path holderNote(Path mountPoint) {
+  /** The file of the {@link io.regionfs.restart.WatchdogNote} of this mount point. */
+  public Path watchdogNote(Path mountPoint) {
     return directory.resolve(Directories.nameOf(mountPoint) + ".holder");
   }
 

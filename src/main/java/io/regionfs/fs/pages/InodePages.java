@@ -36,7 +36,7 @@ public final class InodePages {
       ThreadLocal.withInitial(() -> new PageRuns(2 * MOST_RUNS_OF_PAGE));
 
   private final InodeId inode;
-  private final TwinEvictor keeper;
+  private final TwinEvictor evictor;
 
   /**
    * A counter that each drop increments. When a drop has ended, the kernel no longer has the pages
@@ -64,10 +64,10 @@ public final class InodePages {
 
   private volatile boolean writable;
 
-  public InodePages(InodeId inode, TwinEvictor keeper) {
+  public InodePages(InodeId inode, TwinEvictor evictor) {
     this.inode = inode;
-    this.keeper = keeper;
-    this.twins = new Twins(keeper.labelsOf(inode));
+    this.evictor = evictor;
+    this.twins = new Twins(evictor.labelsOf(inode));
   }
 
   public InodeId inode() {
@@ -83,7 +83,7 @@ public final class InodePages {
           forget(0, Long.MAX_VALUE, Long.MAX_VALUE);
         }
       }
-      keeper.watch(this, now);
+      evictor.watch(this, now);
     }
   }
 
@@ -97,7 +97,7 @@ public final class InodePages {
    */
   public boolean giveWithoutTwins() {
     givenAt.accumulateAndGet(time.get(), Math::max);
-    keeper.given(this);
+    evictor.given(this);
     return !writable;
   }
 
@@ -105,7 +105,7 @@ public final class InodePages {
   public void read(Region region, long offset, int length, TransferBuffer staging, ReadSink sink) {
     long now = time.get();
     givenAt.accumulateAndGet(now, Math::max);
-    keeper.given(this);
+    evictor.given(this);
     if (!writable) {
       region.read(offset, length, staging, sink);
       return;
@@ -133,7 +133,7 @@ public final class InodePages {
   private void remember(long now, long offset, int length, long bytes, int count) {
     long first = offset / PAGE;
     long[] given = new long[(int) ((offset + length - 1) / PAGE - first) + 1];
-    keeper.take(this, given, PATIENCE);
+    evictor.take(this, given, PATIENCE);
     for (int i = 0; i < given.length; i++) {
       if (given[i] != 0) {
         int from = (int) Math.min(count, (first + i) * PAGE - offset);
@@ -145,7 +145,7 @@ public final class InodePages {
       }
     }
     put(first, given, now, offset + count);
-    keeper.give(given);
+    evictor.give(given);
   }
 
   /** Stores the twins. Afterwards, the array has the memory that is no longer needed. */
@@ -157,7 +157,7 @@ public final class InodePages {
   }
 
   private synchronized void forgetRange(long from, long to) {
-    twins.forget(from / PAGE, (to - 1) / PAGE + 1, Long.MAX_VALUE, keeper);
+    twins.forget(from / PAGE, (to - 1) / PAGE + 1, Long.MAX_VALUE, evictor);
   }
 
   /**
@@ -274,7 +274,7 @@ public final class InodePages {
   private void dropPart(long edge) {
     long start = edge / PAGE * PAGE;
     if (start != edge) {
-      keeper.drop(this, start, start + PAGE);
+      evictor.drop(this, start, start + PAGE);
     }
   }
 
@@ -298,7 +298,7 @@ public final class InodePages {
 
   /** Has the kernel write back and drop the pages of a range, through {@link TwinEvictor}. */
   public void drop(long from, long to) {
-    keeper.drop(this, from, to);
+    evictor.drop(this, from, to);
   }
 
   public void drop(PageDropper kernel, long from, long to) {
@@ -333,6 +333,6 @@ public final class InodePages {
   /** Forgets the twins of pages that begin in this range and that the kernel got before a time. */
   @GuardedBy("this")
   private void forget(long from, long to, long before) {
-    twins.forget((from + PAGE - 1) / PAGE, (to - 1) / PAGE + 1, before, keeper);
+    twins.forget((from + PAGE - 1) / PAGE, (to - 1) / PAGE + 1, before, evictor);
   }
 }

@@ -147,6 +147,11 @@ public final class PageSlab implements AutoCloseable {
     return held.cardinality() * HugePages.BYTES;
   }
 
+  /** Whether a chunk holds memory but has no used page. */
+  boolean hasSpare() {
+    return spare > 0;
+  }
+
   /** How many chunks have held memory without need ever since the last call of this method. */
   int unneeded() {
     int unneeded = leastSpare;

@@ -2,13 +2,14 @@ package io.regionfs.fs.pages;
 
 import io.regionfs.model.InodeId;
 import io.regionfs.restart.TwinFile;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.Set;
+import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -26,18 +27,21 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   /** Memory that was not needed for this long is given back. */
   private static final Duration TRIM = Duration.ofSeconds(1);
 
+  private final Environment environment;
   private final TwinMemory memory;
-  private final Set<InodePages> watched = ConcurrentHashMap.newKeySet();
-  private final Thread thread;
+  private final Map<InodeId, InodePages> watched = new ConcurrentHashMap<>();
+  private final Workers worker;
+  private final AtomicBoolean dropDue = new AtomicBoolean();
+  private final AtomicBoolean trimDue = new AtomicBoolean();
   private volatile @Nullable PageDropper kernel;
   private volatile @Nullable Consumer<InodePages> watch;
-  private volatile boolean closed;
+
   private volatile boolean warned;
 
-  public TwinEvictor(long bytes) {
+  public TwinEvictor(Environment environment, long bytes) {
+    this.environment = environment;
     memory = new TwinMemory(bytes);
-    thread = DaemonThreads.create(this::run, "page-keeper");
-    thread.start();
+    worker = new Workers(environment, "twin-evictor", 1);
   }
 
   /** Sets the object that drops the kernel's pages. To be called before the kernel gets any. */
@@ -46,7 +50,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   }
 
   /** Sets a listener, which is told of each file of which the kernel gets pages. */
-  public void tell(Consumer<InodePages> listener) {
+  public void onPagesGiven(Consumer<InodePages> listener) {
     watch = listener;
   }
 
@@ -76,9 +80,9 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   /** Says whether pages of this file may have twins, so that dropping them frees memory. */
   void watch(InodePages pages, boolean now) {
     if (now) {
-      watched.add(pages);
+      watched.put(pages.inode(), pages);
     } else {
-      watched.remove(pages);
+      watched.remove(pages.inode(), pages);
     }
   }
 
@@ -88,14 +92,14 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
    * @param twins is filled with addresses, and with 0 where there was no memory in time
    */
   void take(InodePages pages, long[] twins, Duration patience) {
-    long deadline = System.nanoTime() + patience.toNanos();
+    long deadline = environment.nanos() + patience.toNanos();
     int taken = 0;
     do {
       taken = memory.take(twins, taken);
-      if (memory.isShort()) {
-        wake();
+      if (memory.isShort() && dropDue.compareAndSet(false, true)) {
+        startDropping();
       }
-    } while (taken < twins.length && memory.awaitSome(deadline));
+    } while (taken < twins.length && awaitFree(deadline));
     Arrays.fill(twins, taken, twins.length, 0);
     if (taken < twins.length && !warned) {
       warned = true;
@@ -103,6 +107,16 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
           "too little memory to remember the mapped pages of inode {} and others: pages of it are"
               + " written back whole",
           pages.inode());
+    }
+  }
+
+  /** Returns false after the deadline, or when interrupted. */
+  private boolean awaitFree(long deadline) {
+    try {
+      return environment.await(memory.whenFree(), Duration.ofNanos(deadline - environment.nanos()));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
     }
   }
 
@@ -123,73 +137,67 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   @Override
   public void give(long[] twins) {
     memory.give(twins);
+    trimLater();
   }
 
-  private synchronized void wake() {
-    notifyAll();
-  }
-
-  private void run() {
-    long trimmed = System.nanoTime();
-    while (!closed) {
-      try {
-        if (!dropSome()) {
-          rest();
-        }
-        if (System.nanoTime() - trimmed > TRIM.toNanos()) {
-          memory.trim();
-          trimmed = System.nanoTime();
-        }
-      } catch (InterruptedException e) {
-        return;
-      } catch (RuntimeException e) {
-        LOG.error("pages could not be dropped", e);
-      }
+  private void trimLater() {
+    if (!trimDue.get() && memory.hasSpare() && trimDue.compareAndSet(false, true)) {
+      worker.schedule(TRIM, this::trim);
     }
   }
 
-  private synchronized void rest() throws InterruptedException {
-    long deadline = System.nanoTime() + TRIM.toNanos();
-    for (long left = TRIM.toNanos();
-        left > 0 && !closed && !memory.isShort();
-        left = deadline - System.nanoTime()) {
-      TimeUnit.NANOSECONDS.timedWait(this, left);
+  private void trim() {
+    memory.trim();
+    trimDue.set(false);
+    trimLater();
+  }
+
+  private void startDropping() {
+    try {
+      worker.executeUnlessClosed(this::dropWhileShort);
+    } catch (OutOfMemoryError e) { // no thread can start now; the next read tries again
+      dropDue.set(false);
+      throw e;
     }
   }
 
-  /** Drops pages if memory is short. Returns false if there is nothing to do. */
-  private boolean dropSome() throws InterruptedException {
+  private void dropWhileShort() {
+    dropDue.set(false);
     PageDropper listener = kernel;
-    if (listener == null || !memory.isShort()) {
-      return false;
+    try {
+      while (listener != null && needsRoom()) {
+        if (!dropSome(listener)) {
+          environment.sleep(Duration.ofMillis(10)); // the memory belongs to reads in progress
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // by close()
     }
+  }
+
+  private boolean needsRoom() {
+    return !worker.isClosed() && memory.isShort();
+  }
+
+  /** Returns false if no page could be dropped. */
+  private boolean dropSome(PageDropper listener) {
     boolean any = false;
-    for (InodePages pages : watched) {
-      any |= pages.dropEldest(listener, MOST_PAGES_AT_ONCE);
-      if (closed || !memory.isShort()) {
-        return true;
+    for (InodePages pages : watched.values()) {
+      try {
+        any |= needsRoom() && pages.dropEldest(listener, MOST_PAGES_AT_ONCE);
+      } catch (RuntimeException e) {
+        if (!worker.isClosed()) {
+          LOG.error("pages could not be dropped", e);
+        }
       }
     }
-    if (!any) {
-      Thread.sleep(10); // the memory belongs to reads in progress
-    }
-    return true;
+    return any;
   }
 
   /** Drops no more pages. Files may still be read. */
   @Override
   public void close() {
-    closed = true;
-    wake();
-    boolean interrupted = Thread.interrupted();
-    try {
-      thread.join(PATIENCE.toMillis());
-    } catch (InterruptedException e) {
-      interrupted = true;
-    }
-    if (interrupted) {
-      Thread.currentThread().interrupt();
-    }
+    worker.closeAndAwait(PATIENCE);
     memory.close();
   }
 }

@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.restart.TwinFile;
 import java.io.IOException;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** Memory for twins, up to a fixed number of pages. For any thread. */
@@ -24,6 +24,9 @@ public final class TwinMemory implements AutoCloseable {
 
   @GuardedBy("this")
   private boolean closed;
+
+  @GuardedBy("this")
+  private CompletableFuture<Void> free = CompletableFuture.completedFuture(null);
 
   TwinMemory(long bytes) {
     mostPages = (int) Math.min(bytes / PAGE_BYTES, Integer.MAX_VALUE);
@@ -64,21 +67,12 @@ public final class TwinMemory implements AutoCloseable {
     Objects.requireNonNull(slab).label(address, inode, page, zeroedFrom);
   }
 
-  /** Waits until a page is free. Returns false after the deadline, or when interrupted. */
-  synchronized boolean awaitSome(long deadlineNanos) {
-    while (usedPages >= mostPages) {
-      long left = deadlineNanos - System.nanoTime();
-      if (left <= 0) {
-        return false;
-      }
-      try {
-        TimeUnit.NANOSECONDS.timedWait(this, left);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return false;
-      }
+  /** Completes when a page may be free. */
+  synchronized CompletableFuture<Void> whenFree() {
+    if (usedPages >= mostPages && free.isDone()) {
+      free = new CompletableFuture<>();
     }
-    return true;
+    return free;
   }
 
   /**
@@ -91,7 +85,9 @@ public final class TwinMemory implements AutoCloseable {
         usedPages--;
       }
     }
-    notifyAll();
+    if (usedPages < mostPages) {
+      free.complete(null);
+    }
     end();
   }
 
@@ -100,6 +96,11 @@ public final class TwinMemory implements AutoCloseable {
     for (int chunks = unneeded(); chunks > 0; chunks--) {
       releaseOne();
     }
+  }
+
+  /** Whether {@link #trim} may find memory to give back. */
+  synchronized boolean hasSpare() {
+    return slab != null && slab.hasSpare();
   }
 
   private synchronized int unneeded() {

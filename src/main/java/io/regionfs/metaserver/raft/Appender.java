@@ -1,6 +1,5 @@
 package io.regionfs.metaserver.raft;
 
-import com.alipay.sofa.jraft.Node;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
@@ -40,13 +39,13 @@ final class Appender {
   private final Set<Entry> inFlight = new HashSet<>();
 
   @GuardedBy("this")
-  private @Nullable Node node;
+  private @Nullable EngineNode node;
 
   private record Proposal(
       Command command, long term, int bytes, CompletableFuture<Reply> outcome) {}
 
   /** Sends later proposals to this engine. */
-  synchronized void attach(Node newNode) {
+  synchronized void attach(EngineNode newNode) {
     node = newNode;
   }
 
@@ -92,7 +91,11 @@ final class Appender {
       inFlight.add(entry);
       Task task = new Task(ByteBuffer.wrap(entry.bytes()), entry, entry.term);
       try {
-        node.apply(task);
+        if (inFlight.size() == 1) {
+          node.applyNow(task);
+        } else {
+          node.apply(task);
+        }
       } catch (IllegalStateException e) {
         node = null; // The engine is closing. It calls the entry's run from another thread.
       }

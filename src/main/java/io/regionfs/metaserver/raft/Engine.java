@@ -2,7 +2,6 @@ package io.regionfs.metaserver.raft;
 
 import com.alipay.sofa.jraft.NodeManager;
 import com.alipay.sofa.jraft.conf.Configuration;
-import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.option.RaftOptions;
@@ -41,7 +40,7 @@ final class Engine implements AutoCloseable {
   private final io.regionfs.metaserver.raft.RaftOptions options;
   private final PeerId self;
   private final Storage storage;
-  private final NodeImpl node;
+  private final EngineNode node;
   private final @Nullable EngineServer server;
   private final AtomicBoolean closing = new AtomicBoolean();
 
@@ -49,7 +48,7 @@ final class Engine implements AutoCloseable {
       io.regionfs.metaserver.raft.RaftOptions options,
       PeerId self,
       Storage storage,
-      NodeImpl node,
+      EngineNode node,
       @Nullable EngineServer server) {
     this.options = options;
     this.self = self;
@@ -87,7 +86,7 @@ final class Engine implements AutoCloseable {
       throw e;
     }
     NodeManager.getInstance().addAddress(self.getEndpoint());
-    NodeImpl node = new NodeImpl(options.group(), self);
+    EngineNode node = new EngineNode(options.group(), self);
     Engine engine = new Engine(options, self, storage, node, server);
     opening.accept(engine);
     try {
@@ -214,7 +213,7 @@ final class Engine implements AutoCloseable {
     }
   }
 
-  NodeImpl node() {
+  EngineNode node() {
     return node;
   }
 

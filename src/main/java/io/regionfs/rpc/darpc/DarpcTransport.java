@@ -179,6 +179,7 @@ public final class DarpcTransport implements RpcTransport {
     return connection;
   }
 
+  @Override
   public void joinedAs(ClusterMember self) {
     member = self;
   }

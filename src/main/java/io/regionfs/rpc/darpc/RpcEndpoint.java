@@ -13,6 +13,7 @@ import io.regionfs.auth.ClientProof;
 import io.regionfs.auth.NobodyListensException;
 import io.regionfs.auth.RefusedException;
 import io.regionfs.auth.cm.PrivateData;
+import io.regionfs.verbs.soft.PolledQueuePair;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.util.concurrent.TimeUnit;
@@ -259,6 +260,9 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
   public synchronized void init() throws IOException {
     super.init();
     sends = new SendRing(this);
+    if (getQp() instanceof PolledQueuePair pair) {
+      pair.readWhenPolled(); // by a server's poller; by a client's callers, and with every tick
+    }
   }
 
   /** {@code memory} is null if the connection ended before it had buffers. */

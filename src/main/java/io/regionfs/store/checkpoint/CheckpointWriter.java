@@ -87,7 +87,7 @@ final class CheckpointWriter implements AutoCloseable {
     }
     reserve(DATA_HEADER_BYTES);
     block.putInt(Checkpoint.END).putInt(0).putLong(files + added);
-    flush();
+    writeBuffer();
   }
 
   private static String nameOf(Path path) {
@@ -157,11 +157,11 @@ final class CheckpointWriter implements AutoCloseable {
   /** Makes room in the block for a record. */
   private void reserve(int bytes) throws IOException {
     if (block.remaining() < bytes) {
-      flush();
+      writeBuffer();
     }
   }
 
-  private void flush() throws IOException {
+  private void writeBuffer() throws IOException {
     block.flip();
     sum.update(block.duplicate().position(BLOCK_HEADER_BYTES));
     block.putInt(0, block.limit() - BLOCK_HEADER_BYTES).putInt(4, (int) sum.getValue());

@@ -230,7 +230,7 @@ final class DisniConnection implements Connection {
       posting = null;
       postLock.unlock();
     }
-    sendQueue.ring();
+    sendQueue.sendPosted();
   }
 
   private boolean awaitPostLock(DisniBatch mine) throws InterruptedException {
@@ -452,7 +452,7 @@ final class DisniConnection implements Connection {
       } finally {
         postLock.unlock();
       }
-      sendQueue.ring();
+      sendQueue.sendPosted();
     }
   }
 

@@ -22,7 +22,7 @@ interface SendQueue {
    * Sends the posted batches, if {@link #post} has not done so. Any thread may call this at any
    * time, without the lock for posting.
    */
-  default void ring() {}
+  default void sendPosted() {}
 
   /**
    * How many operations always fit into a queue of {@code depth} requests. Both are powers of two.

@@ -21,7 +21,7 @@ final class WorkChains implements SendQueue {
     this.queuePair = queuePair;
     doorbell = queuePair instanceof Doorbell bell ? bell : null;
     if (doorbell != null) {
-      doorbell.waitForRing();
+      doorbell.deferSending();
     }
   }
 
@@ -36,9 +36,9 @@ final class WorkChains implements SendQueue {
   }
 
   @Override
-  public void ring() {
+  public void sendPosted() {
     if (doorbell != null) {
-      doorbell.ring();
+      doorbell.sendPosted();
     }
   }
 

@@ -9,9 +9,9 @@ package io.regionfs.verbs.soft;
  * waits for completions.
  */
 public interface Doorbell {
-  /** From now on, posted requests wait for {@link #ring}. */
-  void waitForRing();
+  /** From now on, posted requests wait for {@link #sendPosted}. */
+  void deferSending();
 
   /** Sends all posted requests, or has the thread send them that is sending already. */
-  void ring();
+  void sendPosted();
 }

@@ -61,7 +61,7 @@ final class Requester {
         pair.violation("empty acknowledgement");
         return;
       }
-      pair.pump();
+      pair.sendLocked();
     } finally {
       transmit.unlock();
     }
@@ -91,7 +91,7 @@ final class Requester {
       Request oldest = requests.underWay();
       if (pair.isAlive() && oldest != null) {
         complete(oldest, WcStatus.SUCCESS);
-        pair.pump();
+        pair.sendLocked();
       }
     } finally {
       transmit.unlock();
@@ -114,7 +114,7 @@ final class Requester {
       Memory.putLong(into.address[0], old);
       placement.end(into, 0, 1);
       complete(oldest, WcStatus.SUCCESS);
-      pair.pump();
+      pair.sendLocked();
     } finally {
       transmit.unlock();
     }

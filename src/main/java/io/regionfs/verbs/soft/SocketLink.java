@@ -19,9 +19,9 @@ import org.slf4j.LoggerFactory;
 /**
  * A connection's socket and the thread that serves it. Whoever holds the lock {@code receiving}
  * reads from the socket. This is normally the link's thread. A thread that waits for a completion
- * can take over the reading with {@link #drive}. If a queue pair only gets answers ({@link
- * Doorbell}), the link's thread leaves them in the socket for that thread: an answer that comes
- * before anybody waits for it then wakes nobody.
+ * can take over the reading with {@link #drive}. For a {@link PolledQueuePair}, the link's thread
+ * leaves the bytes in the socket for that thread: a message that comes before anybody waits for it
+ * then wakes nobody.
  *
  * <p>Requests do not outlive their connection, as with a device that has no socket buffers. The
  * active end resets the connection when it closes it or crashes, so its kernel sends nothing later.
@@ -57,7 +57,7 @@ final class SocketLink {
   private volatile boolean driven;
   private volatile boolean ended;
 
-  /** The last thread that began to wait could not become the reader, and relies on the link's. */
+  /** The last thread that began to wait is not the reader, and relies on the link's. */
   private volatile boolean reliedOn;
 
   @GuardedBy("this")
@@ -91,6 +91,7 @@ final class SocketLink {
 
   /** Serves a connection that is established. */
   void startPassive() {
+    reliedOn = true; // a thread may be waiting since before this connection was made
     receiver.discardAfterReset();
     start(() -> true);
   }
@@ -263,7 +264,7 @@ final class SocketLink {
    */
   private boolean isNeededElsewhere() {
     return driven
-        || pair.onlyAsks()
+        || pair.isReadWhenPolled()
         || pair.isOutputBlocked()
         || receiver.frameBytes() > MOST_POLLED_BYTES
         || faults.delaysOrStops();
@@ -299,11 +300,15 @@ final class SocketLink {
   /**
    * Makes the calling thread the reader, until it calls {@link #handBack}. Returns false if that is
    * not possible, for example because another thread is reading.
+   *
+   * @param hasRoom whether the calling thread can read one more connection
    */
-  boolean drive() {
-    boolean reads = becomeReader();
-    reliedOn = !reads;
-    arm();
+  boolean drive(boolean hasRoom) {
+    boolean reads = hasRoom && becomeReader();
+    if (reads || !reliedOn) {
+      reliedOn = !reads;
+      arm();
+    }
     return reads;
   }
 
@@ -383,7 +388,7 @@ final class SocketLink {
   }
 
   private int inputEvents() {
-    if (pair.onlyAsks() && !reliedOn) {
+    if (pair.isReadWhenPolled() && !reliedOn) {
       return LibC.EPOLLRDHUP;
     }
     return driven ? 0 : LibC.EPOLLIN;

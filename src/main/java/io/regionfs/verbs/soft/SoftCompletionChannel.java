@@ -202,13 +202,11 @@ final class SoftCompletionChannel extends IbvCompChannel {
     for (SoftCompletionQueue queue : queues) {
       pairs += queue.pairs().length;
     }
-    if (pairs > 2 * MAX_DRIVEN) {
-      return;
-    }
+    int most = pairs > 2 * MAX_DRIVEN ? 0 : MAX_DRIVEN;
     for (SoftCompletionQueue queue : queues) {
       for (SoftQueuePair pair : queue.pairs()) {
         SocketLink link = pair.link();
-        if (link != null && waiter.count < MAX_DRIVEN && link.drive()) {
+        if (link != null && link.drive(waiter.count < most)) {
           waiter.driven[waiter.count++] = link;
         }
       }

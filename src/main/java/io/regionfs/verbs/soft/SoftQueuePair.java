@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
  * {@link PlacementGuard}. The thread that reads the connection uses {@link ReplyPoster} to answer
  * the peer's requests, and {@link Requester} to handle the peer's answers.
  */
-final class SoftQueuePair extends IbvQP implements Doorbell {
+final class SoftQueuePair extends IbvQP implements Doorbell, PolledQueuePair {
   private static final Logger LOG = LoggerFactory.getLogger(SoftQueuePair.class);
 
   private static final int ECONNREFUSED = 111;
@@ -45,8 +45,10 @@ final class SoftQueuePair extends IbvQP implements Doorbell {
   private boolean closing;
   private boolean refusedLate;
 
-  /** Whether {@link #ring} sends the requests, and not {@link #postSend}. */
-  private volatile boolean waitsForRing;
+  /** Whether {@link #sendPosted} sends the requests, and not {@link #postSend}. */
+  private volatile boolean defersSending;
+
+  private volatile boolean readWhenPolled;
 
   SoftQueuePair(SoftConnectionId id, SoftProtectionDomain domain, IbvQPInitAttr attributes)
       throws IOException {
@@ -250,8 +252,8 @@ final class SoftQueuePair extends IbvQP implements Doorbell {
       } finally {
         if (!isAlive()) {
           flushQueues(WcStatus.WR_FLUSH_ERR);
-        } else if (!waitsForRing) {
-          carry();
+        } else if (!defersSending) {
+          sendUnlocking();
         }
       }
     } finally {
@@ -260,17 +262,22 @@ final class SoftQueuePair extends IbvQP implements Doorbell {
   }
 
   @Override
-  public void waitForRing() {
-    waitsForRing = true;
-  }
-
-  /** Whether it has a {@link Doorbell}, so that the peer sends nothing but answers. */
-  boolean onlyAsks() {
-    return waitsForRing;
+  public void deferSending() {
+    defersSending = true;
+    readWhenPolled();
   }
 
   @Override
-  public void ring() {
+  public void readWhenPolled() {
+    readWhenPolled = true;
+  }
+
+  boolean isReadWhenPolled() {
+    return readWhenPolled;
+  }
+
+  @Override
+  public void sendPosted() {
     flush();
   }
 
@@ -306,19 +313,19 @@ final class SoftQueuePair extends IbvQP implements Doorbell {
    * Sends what is waiting. Ends the connection if the oldest request has a local error. The caller
    * holds the transmit lock.
    */
-  void pump() {
+  void sendLocked() {
     requester.failBadRequest();
     if (stream != null) {
-      transmitter.pump(stream);
+      transmitter.sendLocked(stream);
     }
     armIfBlocked();
   }
 
   /** The same for callers that hold the lock only once: releases it during system calls. */
-  private void carry() {
+  private void sendUnlocking() {
     requester.failBadRequest();
     if (stream != null) {
-      transmitter.carry(stream);
+      transmitter.sendUnlocking(stream);
     }
     armIfBlocked();
   }
@@ -333,7 +340,7 @@ final class SoftQueuePair extends IbvQP implements Doorbell {
   void flush() {
     transmit.lock();
     try {
-      carry();
+      sendUnlocking();
     } finally {
       transmit.unlock();
     }
@@ -347,7 +354,7 @@ final class SoftQueuePair extends IbvQP implements Doorbell {
     transmit.lock();
     try {
       if (transmitter.responses.oldest() != null) {
-        carry();
+        sendUnlocking();
       }
     } finally {
       transmit.unlock();
@@ -465,7 +472,7 @@ final class SoftQueuePair extends IbvQP implements Doorbell {
       if (current != null) {
         if (lastWords && !transmitter.hasPartOfRequest()) {
           current.cutLater();
-          pump();
+          sendLocked();
         } else {
           current.cut();
         }

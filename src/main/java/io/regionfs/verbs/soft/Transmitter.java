@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
  * and straight from registered memory. It never blocks: when the socket is full, the link's thread
  * sends the rest later. Guarded by the queue pair's transmit lock.
  *
- * <p>{@link #carry} releases the lock during the system call, so that other threads can queue more
- * and complete what is answered. Only one thread sends at a time. It also sends what the others
- * have queued.
+ * <p>{@link #sendUnlocking} releases the lock during the system call, so that other threads can
+ * queue more and complete what is answered. Only one thread sends at a time. It also sends what the
+ * others have queued.
  */
 final class Transmitter {
   private static final int MAX_FRAMES = 32;
@@ -131,19 +131,19 @@ final class Transmitter {
   }
 
   /** Sends what can be sent now, unless another thread is doing so. Keeps the lock. */
-  void pump(ByteStream stream) {
-    pump(stream, false);
+  void sendLocked(ByteStream stream) {
+    sendAll(stream, false);
   }
 
   /**
    * The same, but releases the lock during system calls. So the caller must hold it only once, and
    * anything may have changed when this method returns.
    */
-  void carry(ByteStream stream) {
-    pump(stream, true);
+  void sendUnlocking(ByteStream stream) {
+    sendAll(stream, true);
   }
 
-  private void pump(ByteStream stream, boolean releases) {
+  private void sendAll(ByteStream stream, boolean releases) {
     if (sending || pair.device().options().faults().blackhole()) {
       return;
     }

@@ -21,6 +21,7 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -67,9 +68,7 @@ class StoredStateTest {
     ReplicaIdentity identity = ReplicaIdentity.in(state, 1, "127.0.0.1:7931");
     Replica replica = new Replica();
     try (RaftLog log = RaftLog.open(MetadataReplica.alone(state, identity), replica)) {
-      while (!log.leadership().leads()) {
-        Thread.sleep(5);
-      }
+      Polling.await(() -> log.leadership().leads());
       use.use(log);
       replica.read(
           namespace -> {

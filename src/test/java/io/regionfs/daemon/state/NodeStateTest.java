@@ -7,7 +7,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.proto.Origin;
+import io.regionfs.proto.ProcessSite;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -73,9 +73,9 @@ class NodeStateTest {
   @SuppressWarnings("MustBeClosedChecker") // closed at once
   void theOriginTellsARestartFromACopy() throws Exception {
     StateLock.take(state).close();
-    Origin first = open(false).origin(memory);
+    ProcessSite first = open(false).site(memory);
     StateLock.take(state).close();
-    assertThat(open(false).origin(memory)).isEqualTo(first);
+    assertThat(open(false).site(memory)).isEqualTo(first);
     assertThat(first.getHasMemory()).isFalse();
 
     Path original = state;
@@ -84,7 +84,7 @@ class NodeStateTest {
       Files.copy(original.resolve(file), state.resolve(file));
     }
     lend(memory);
-    Origin copy = open(false).origin(memory);
+    ProcessSite copy = open(false).site(memory);
     assertThat(copy.getLock()).isNotEqualTo(first.getLock());
     assertThat(copy.getDirectory()).isNotEqualTo(first.getDirectory());
     assertThat(copy.getHasMemory()).isTrue();

@@ -4,16 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.HugePages;
 import io.regionfs.posix.Memory;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 public class TwinMemoryTest {
-  private static final Duration LONG = Duration.ofSeconds(60);
+
   private static final int CHUNK_PAGES = (int) (HugePages.BYTES / TwinMemory.PAGE_BYTES);
 
   private final TwinMemory memory = new TwinMemory(4L * TwinMemory.PAGE_BYTES);
@@ -37,20 +35,18 @@ public class TwinMemoryTest {
     assertThat(pages[0]).isZero();
     assertThat(pages[5]).isZero();
     assertThat(memory.usedPages()).isEqualTo(4);
-    assertThat(memory.awaitSome(System.nanoTime() + 10_000_000)).isFalse();
+    assertThat(memory.whenFree()).isNotDone();
     memory.give(pages);
     assertThat(memory.usedPages()).isZero();
-    assertThat(memory.awaitSome(System.nanoTime())).isTrue();
+    assertThat(memory.whenFree()).isDone();
   }
 
   @Test
-  void whoWaitsGetsWhatIsGivenBack() throws Exception {
+  void whoWaitsGetsWhatIsGivenBack() {
     long[] pages = take(memory, 4);
-    long deadline = System.nanoTime() + LONG.toNanos();
-    CompletableFuture<Boolean> waiting =
-        CompletableFuture.supplyAsync(() -> memory.awaitSome(deadline));
+    CompletableFuture<Void> waiting = memory.whenFree();
     memory.give(new long[] {0, pages[2]});
-    assertThat(waiting.get(60, TimeUnit.SECONDS)).isTrue();
+    assertThat(waiting).isDone();
     assertThat(take(memory, 1)).containsExactly(pages[2]);
   }
 

@@ -11,7 +11,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.testing.TimedOut;
+import io.regionfs.testing.Polling;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -19,7 +19,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -81,13 +80,7 @@ class NameInvalidatorTest {
 
   /** A walk does not wait for a slow notice if the names are right. */
   private List<String> finishedNotices() {
-    long start = System.nanoTime();
-    while (caches.droppingPages() > 0) {
-      if (System.nanoTime() - start > 30 * SECOND) {
-        throw new TimedOut("the notices are still being sent");
-      }
-      LockSupport.parkNanos(100_000);
-    }
+    Polling.await("the notices are sent", () -> caches.droppingPages() == 0);
     return notices();
   }
 

@@ -12,6 +12,8 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.restart.MountRecords;
+import io.regionfs.testing.Polling;
+import io.regionfs.threads.SystemEnvironment;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,7 +56,12 @@ public class WorkerPoolTest {
 
   private DeviceRequestLoop pool(int maxThreads) {
     RequestService service =
-        new RequestService(channel, fileSystem, clock, false, MountRecords.inMemory());
+        new RequestService(
+            channel,
+            fileSystem,
+            clock,
+            false,
+            MountRecords.inMemory(SystemEnvironment.ofProcess()));
     DeviceRequestLoop pool =
         new DeviceRequestLoop(channel, service, fileSystem::newBuffer, clock, maxThreads);
     pool.start();
@@ -146,16 +153,14 @@ public class WorkerPoolTest {
     // A stopped process keeps its signals pending, as one that waits for an answer does.
     Process program = new ProcessBuilder("sh", "-c", "kill -STOP $$").start();
     try {
-      while (!Files.readString(Path.of("/proc/" + program.pid() + "/status")).contains("stopped")) {
-        TimeUnit.MILLISECONDS.sleep(5);
-      }
+      Polling.await(
+          () ->
+              Files.readString(Path.of("/proc/" + program.pid() + "/status")).contains("stopped"));
       askAs(ProcessHandle.current().pid(), 2);
       askAs(0, 4);
       askAs(program.pid(), 6);
       askAs(program.pid(), 8);
-      while (blocked.get() < 4) {
-        TimeUnit.MILLISECONDS.sleep(5);
-      }
+      Polling.await(() -> blocked.get() >= 4);
       interrupt(2);
       interrupt(4);
       interrupt(6);

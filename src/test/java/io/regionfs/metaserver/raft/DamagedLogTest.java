@@ -9,6 +9,7 @@ import io.regionfs.metaserver.raft.RaftOptions.Role;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.Reply;
+import io.regionfs.testing.Polling;
 import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -48,7 +49,7 @@ class DamagedLogTest {
     // Three lives: some of the log in tables, some of it still in the write-ahead log.
     for (int life = 0; life < 3; life++) {
       try (RaftLog log = RaftLog.open(options(original, true), new Replica())) {
-        ReplicaCluster.until("it leads", () -> log.leadership().leads());
+        Polling.await("it leads", () -> log.leadership().leads());
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
         for (int i = 0; i < COMMANDS / 3; i++) {
           int number = life * COMMANDS / 3 + i;
@@ -85,7 +86,7 @@ class DamagedLogTest {
   private boolean check(Path state, boolean fsync) throws Exception {
     Replica replica = new Replica();
     try (RaftLog log = RaftLog.open(options(state, fsync), replica)) {
-      ReplicaCluster.until(
+      Polling.await(
           "it leads or says why not",
           () -> log.leadership().leads() || !log.status().getTrouble().isEmpty());
       if (!log.leadership().leads()) {
@@ -212,7 +213,7 @@ class DamagedLogTest {
   void theSnapshotThatTheLogBeginsBehindIsMissed() throws Exception {
     for (int i = 0; i < 2; i++) { // the engine keeps the entries since the one before
       try (RaftLog log = RaftLog.open(options(original, true), new Replica())) {
-        ReplicaCluster.until("it leads", () -> log.leadership().leads());
+        Polling.await("it leads", () -> log.leadership().leads());
         await(log.propose(createFile(COMMANDS + i), log.leadership().term()));
         await(log.snapshot());
       }

@@ -75,7 +75,6 @@ public final class DelegatedChangeRate {
               null,
               new FakeRegions(),
               JournalBackups.NONE);
-      local.start();
       metadata.delegate(local);
       membership.start(() -> new Membership.Load(1000, 10, 1, "soft"), this);
       directory = create(InodeId.ROOT, name, FileType.DIRECTORY);

@@ -3,7 +3,6 @@ package io.regionfs.metaserver.raft;
 import static io.regionfs.metaserver.ReplicatedLogContract.await;
 import static io.regionfs.metaserver.ReplicatedLogContract.createFile;
 import static io.regionfs.metaserver.ReplicatedLogContract.has;
-import static io.regionfs.metaserver.raft.ReplicaCluster.until;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -15,6 +14,7 @@ import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.raft.RaftOptions.Role;
 import io.regionfs.metaserver.raft.ReplicaCluster.Member;
 import io.regionfs.proto.ReplicaAddress;
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -61,7 +61,7 @@ class RaftGroupTest {
     cluster = ReplicaCluster.start(3, directory);
     cluster.run(createFile(1));
     Member follower = cluster.follower();
-    until("it knows the leader", () -> !follower.log().leadership().leader().isEmpty());
+    Polling.await("it knows the leader", () -> !follower.log().leadership().leader().isEmpty());
     String leader =
         address(Objects.requireNonNull(cluster.options(1).replicas().get(cluster.leader().id())));
     assertThat(follower.log().leadership().leader()).isEqualTo(leader);
@@ -135,7 +135,7 @@ class RaftGroupTest {
       cluster.run(createFile(i));
     }
     RaftLog log = cluster.leader().log();
-    until("a snapshot was taken", () -> log.status().getSnapshotIndex() > 0);
+    Polling.await("a snapshot was taken", () -> log.status().getSnapshotIndex() > 0);
     cluster.run(createFile(50));
     long before = await(cluster.leader().log().verify()).fingerprint();
     cluster.closeAll();
@@ -206,9 +206,9 @@ class RaftGroupTest {
     cluster.run(createFile(1));
     int target = cluster.follower().id();
     await(cluster.leader().log().transfer(target));
-    until("it leads", () -> cluster.member(target).log().leadership().leads());
+    Polling.await("it leads", () -> cluster.member(target).log().leadership().leads());
     await(cluster.leader().log().transfer(0));
-    until("another leads", () -> cluster.leader().id() != target);
+    Polling.await("another leads", () -> cluster.leader().id() != target);
     refused(cluster.leader().log().transfer(9), IllegalArgumentException.class);
     cluster.run(createFile(2));
   }
@@ -282,11 +282,11 @@ class RaftGroupTest {
     cluster.run(createFile(1));
     RaftLog log = cluster.leader().log();
     cluster.freeBytes(1).set(0);
-    until("it says so", () -> !log.status().getTrouble().isEmpty());
+    Polling.await("it says so", () -> !log.status().getTrouble().isEmpty());
     refused(log.propose(createFile(2), log.leadership().term()), LogFullException.class);
     await(log.barrier());
     cluster.freeBytes(1).set(Long.MAX_VALUE);
-    until("it has room again", () -> log.status().getTrouble().isEmpty());
+    Polling.await("it has room again", () -> log.status().getTrouble().isEmpty());
     cluster.run(createFile(2));
   }
 
@@ -296,7 +296,7 @@ class RaftGroupTest {
     cluster.run(createFile(1));
     int full = cluster.leader().id();
     cluster.freeBytes(full).set(0);
-    until("another leads", () -> cluster.leader().id() != full);
+    Polling.await("another leads", () -> cluster.leader().id() != full);
     cluster.run(createFile(2));
   }
 
@@ -311,7 +311,7 @@ class RaftGroupTest {
     engine
         .node()
         .onError(new RaftException(ErrorType.ERROR_TYPE_LOG, RaftError.EIO, "as a test wants it"));
-    until(
+    Polling.await(
         "it is another engine",
         () -> {
           Engine now = only.log().supervisor().engine();

@@ -11,6 +11,7 @@ import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.option.RaftOptions;
+import io.regionfs.testing.Polling;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,7 +67,7 @@ final class RawEngine implements AutoCloseable {
   }
 
   Node leader() {
-    ReplicaCluster.until("the raw engine has a leader", () -> leading().isPresent());
+    Polling.await("the raw engine has a leader", () -> leading().isPresent());
     return leading().orElseThrow();
   }
 

@@ -25,7 +25,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 
 /** Replicas in this process, each with a directory and ports of its own on loopback. */
@@ -149,7 +148,7 @@ final class ReplicaCluster implements AutoCloseable {
   }
 
   Member leader() {
-    until("somebody leads", () -> leading().isPresent());
+    Polling.await("somebody leads", () -> leading().isPresent());
     return leading().orElseThrow();
   }
 
@@ -188,16 +187,12 @@ final class ReplicaCluster implements AutoCloseable {
     long index = leader().log.status().getLastLogIndex();
     List<Long> fingerprints = new ArrayList<>();
     for (Member member : members()) {
-      until(
+      Polling.await(
           "replica " + member.id + " has applied entry " + index,
           () -> member.log.status().getAppliedIndex() >= index);
       fingerprints.add(await(member.log.verify()).fingerprint());
     }
     assertThat(fingerprints.stream().distinct()).hasSize(1);
-  }
-
-  static void until(String what, BooleanSupplier condition) {
-    Polling.until(what, DEADLINE, Duration.ofMillis(10), condition);
   }
 
   @Override

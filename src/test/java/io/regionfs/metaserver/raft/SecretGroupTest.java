@@ -2,7 +2,6 @@ package io.regionfs.metaserver.raft;
 
 import static io.regionfs.metaserver.ReplicatedLogContract.createFile;
 import static io.regionfs.metaserver.ReplicatedLogContract.has;
-import static io.regionfs.metaserver.raft.ReplicaCluster.until;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.alipay.sofa.jraft.util.Endpoint;
@@ -10,6 +9,7 @@ import io.netty.channel.embedded.EmbeddedChannel;
 import io.regionfs.auth.ClientProof;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.Secrets;
+import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
@@ -49,7 +49,7 @@ class SecretGroupTest {
       assertThat(cluster.leader().id()).isNotEqualTo(3);
       assertThat(has(cluster.member(3).replica(), 1)).isFalse();
       Files.copy(common, another, StandardCopyOption.REPLACE_EXISTING);
-      until("replica 3 has the entry", () -> has(cluster.member(3).replica(), 1));
+      Polling.await("replica 3 has the entry", () -> has(cluster.member(3).replica(), 1));
       cluster.run(createFile(2));
       cluster.agree();
     }

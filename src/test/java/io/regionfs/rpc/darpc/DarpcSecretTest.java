@@ -12,6 +12,7 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcException.Outcome;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.testing.Polling;
 import io.regionfs.verbs.soft.SoftDevice;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
@@ -104,13 +105,9 @@ class DarpcSecretTest extends RpcContract {
         }
       }
       assertThat(serving.connectionCount()).isLessThan(10);
-      long end = System.nanoTime() + LONG.toNanos();
       for (SocketChannel one : silent) {
         one.configureBlocking(false);
-        while (isOpen(one)) {
-          assertThat(System.nanoTime()).as("the server waits for ever").isLessThan(end);
-          Thread.sleep(10);
-        }
+        Polling.await("the server hangs up", () -> !isOpen(one));
       }
     } finally {
       for (SocketChannel one : silent) {

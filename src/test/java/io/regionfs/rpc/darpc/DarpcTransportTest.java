@@ -1,5 +1,6 @@
 package io.regionfs.rpc.darpc;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;

@@ -1,5 +1,6 @@
 package io.regionfs.verbs.disni;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -16,7 +17,6 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 
 /** How the ends of a connection notice each other's life and death. */
@@ -34,14 +34,6 @@ abstract class ConnectionLifeContract {
 
   @MustBeClosed
   abstract DisniFabric open(HeartbeatTimes pulse) throws IOException;
-
-  static void await(String what, BooleanSupplier condition) throws InterruptedException {
-    long until = System.nanoTime() + LONG.toNanos();
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - until).as("still waiting: %s", what).isNegative();
-      Thread.sleep(5);
-    }
-  }
 
   @MustBeClosed
   FabricListener listen(Fabric home) throws IOException {

@@ -1,5 +1,7 @@
 package io.regionfs.verbs.disni;
 
+import static io.regionfs.testing.Polling.await;
+
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.verbs.Connection;

@@ -1,5 +1,6 @@
 package io.regionfs.verbs.disni;
 
+import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.Memory;
@@ -8,7 +9,6 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -66,14 +66,6 @@ class DeviceEventsTest {
   @AfterEach
   void close() {
     events.close();
-  }
-
-  private static void await(BooleanSupplier condition) throws InterruptedException {
-    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-    while (!condition.getAsBoolean() && System.nanoTime() - end < 0) {
-      TimeUnit.MILLISECONDS.sleep(2);
-    }
-    assertThat(condition.getAsBoolean()).isTrue();
   }
 
   @Test

@@ -11,6 +11,7 @@ import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.darpc.DarpcOptions;
 import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.testing.Polling;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Connection;
@@ -197,12 +198,8 @@ class DeviceLeakTest {
       return last;
     }
 
-    void await(Resources before) throws IOException, InterruptedException {
-      long until = System.nanoTime() + LONG.toNanos();
-      while (!Resources.now().equals(before) && System.nanoTime() - until < 0) {
-        Thread.sleep(200);
-      }
-      assertThat(Resources.now()).isEqualTo(before);
+    void await(Resources before) {
+      Polling.awaitPassed(() -> assertThat(Resources.now()).isEqualTo(before));
     }
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.posix.Memory;
+import io.regionfs.testing.Polling;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Batch;
@@ -86,9 +87,7 @@ class DisniSoftFabricTest extends FabricContract {
         for (Thread writer : writers) {
           writer.join();
         }
-        while (listener.connections() > 0) {
-          Thread.sleep(1);
-        }
+        Polling.await(() -> listener.connections() <= 0);
         byte[] arrived = new byte[all];
         Memory.get(to, arrived, 0, arrived.length);
         assertThat(arrived).containsOnly(SENT);

@@ -7,6 +7,7 @@ import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.darpc.DarpcOptions;
 import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.testing.Polling;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
@@ -55,11 +56,7 @@ class KilledPeersTest {
           System.out.println(killed + AT_A_TIME + " killed");
         }
       }
-      long until = System.nanoTime() + LONG.toNanos();
-      while (!Resources.now().equals(before) && System.nanoTime() - until < 0) {
-        Thread.sleep(100);
-      }
-      assertThat(Resources.now()).isEqualTo(before);
+      Polling.awaitPassed(() -> assertThat(Resources.now()).isEqualTo(before));
       System.out.printf("%d peers killed: %s%n", kills, before.rdma());
     } finally {
       Memory.free(memory);

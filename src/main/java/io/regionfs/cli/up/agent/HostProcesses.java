@@ -11,8 +11,8 @@ import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
-import io.regionfs.restart.ConnectionHolder;
 import io.regionfs.restart.MountRecords;
+import io.regionfs.restart.Watchdog;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -208,7 +208,7 @@ final class HostProcesses {
     boolean foreign = entry.isPresent() && entry().isEmpty() && entry.get().isRunning();
     if (!foreign && Files.isDirectory(work.node())) {
       unmount();
-      Files.deleteIfExists(running.holderNote(mountPoint));
+      Files.deleteIfExists(running.watchdogNote(mountPoint));
     }
     if (entry.isPresent() && entry().isPresent()) {
       running.remove(entry.get());
@@ -225,8 +225,9 @@ final class HostProcesses {
   }
 
   /**
-   * The holder of a killed node may have started another one, which no file names yet. So processes
-   * are found by their command lines. A holder ends by itself when the records are gone.
+   * The watchdog of a killed node may have started another one, which no file names yet. So
+   * processes are found by their command lines. A watchdog ends by itself when the records are
+   * gone.
    *
    * @return whether all have ended in time
    */
@@ -249,7 +250,7 @@ final class HostProcesses {
         String words = commandLineOfOwn(process);
         if (words.contains(mark) && words.contains("\0" + Launch.IN_BACKGROUND + "\0")) {
           all.add(process);
-          if (!words.contains("\0" + ConnectionHolder.NAME + "\0")) {
+          if (!words.contains("\0" + Watchdog.NAME + "\0")) {
             process.destroyForcibly();
           }
         }

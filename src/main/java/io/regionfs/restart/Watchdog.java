@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
  * wait. For the same reason the shell does not wait for the end of the process: it gets a signal
  * when the thread that started it ends.
  */
-public final class ConnectionHolder implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(ConnectionHolder.class);
+public final class Watchdog implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Watchdog.class);
 
   /** A word of its command line. */
   public static final String NAME = "regionfs-holder";
@@ -58,9 +58,9 @@ public final class ConnectionHolder implements AutoCloseable {
   private static final long CMD_CREATE = 6;
 
   /**
-   * What a holder knows of a node that can be restarted, or was.
+   * What a watchdog knows of a node that can be restarted, or was.
    *
-   * @param note the file for its {@link HolderNote}
+   * @param note the file for its {@link WatchdogNote}
    * @param log of the node; null: stderr
    * @param waiter the process that stands for the mount in the foreground; 0: there is none
    * @param records the file of the {@link MountRecords}; null: no other node is started
@@ -82,34 +82,34 @@ public final class ConnectionHolder implements AutoCloseable {
   private final CompletableFuture<Boolean> started = new CompletableFuture<>();
   private final Thread thread = DaemonThreads.create(this::run, "fuse-holder");
 
-  private ConnectionHolder(String device, int fuse, @Nullable Plan plan) {
+  private Watchdog(String device, int fuse, @Nullable Plan plan) {
     this.connection = device.substring(device.indexOf(':') + 1);
     this.fuse = fuse;
     this.plan = plan;
   }
 
   /**
-   * Starts a holder that only aborts the connection. Does not wait for it.
+   * Starts a watchdog that only aborts the connection. Does not wait for it.
    *
    * @param device of the mount, as major:minor
    */
-  public static ConnectionHolder guard(String device) {
-    ConnectionHolder holder = new ConnectionHolder(device, -1, null);
-    holder.thread.start();
-    return holder;
+  public static Watchdog guard(String device) {
+    Watchdog watchdog = new Watchdog(device, -1, null);
+    watchdog.thread.start();
+    return watchdog;
   }
 
   /**
-   * Starts a holder, and returns when it has taken the place of any earlier one.
+   * Starts a watchdog, and returns when it has taken the place of any earlier one.
    *
    * @param fuse the descriptor of the connection
    */
-  public static ConnectionHolder start(String device, int fuse, Plan plan) throws IOException {
-    ConnectionHolder holder = new ConnectionHolder(device, fuse, plan);
-    holder.thread.start();
+  public static Watchdog start(String device, int fuse, Plan plan) throws IOException {
+    Watchdog watchdog = new Watchdog(device, fuse, plan);
+    watchdog.thread.start();
     try {
-      holder.started.join();
-      return holder;
+      watchdog.started.join();
+      return watchdog;
     } catch (CompletionException e) {
       throw new IOException(
           "the holder of the connection cannot start (it needs sh, setsid and setpriv): "
@@ -208,7 +208,7 @@ public final class ConnectionHolder implements AutoCloseable {
 
   private void awaitNote(Process shell) throws IOException {
     long start = System.nanoTime();
-    while (plan != null && HolderNote.read(plan.note).holder() != shell.pid()) {
+    while (plan != null && WatchdogNote.read(plan.note).watchdog() != shell.pid()) {
       if (!shell.isAlive() || System.nanoTime() - start > START_NANOS) {
         throw new IOException("it has not written " + plan.note);
       }

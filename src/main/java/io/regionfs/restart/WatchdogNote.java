@@ -9,25 +9,25 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 
 /**
- * What a {@link ConnectionHolder} has written to its file in the runtime directory. The first line
- * has three process numbers, as in the components. A second line has the reason.
+ * What a {@link Watchdog} has written to its file in the runtime directory. The first line has
+ * three process numbers, as in the components. A second line has the reason.
  *
- * @param holder 0: it has ended the connection
+ * @param watchdog 0: it has ended the connection
  * @param node that serves the mount, or is starting to
  * @param reason why the last node could not start, or why the connection was ended; may be empty
  */
-public record HolderNote(long holder, long node, String reason) {
-  private static final HolderNote NONE = new HolderNote(0, 0, "");
+public record WatchdogNote(long watchdog, long node, String reason) {
+  private static final WatchdogNote NONE = new WatchdogNote(0, 0, "");
   private static final int SIGTERM = 15;
 
   /** All components are empty if there is no note. */
-  public static HolderNote read(Path file) {
+  public static WatchdogNote read(Path file) {
     try {
       List<String> lines = Files.readAllLines(file);
       String[] words = lines.isEmpty() ? new String[0] : lines.get(0).split(" ", -1);
       return words.length < 2
           ? NONE
-          : new HolderNote(
+          : new WatchdogNote(
               Long.parseLong(words[0]),
               Long.parseLong(words[1]),
               lines.size() < 2 ? "" : lines.get(lines.size() - 1));
@@ -36,29 +36,30 @@ public record HolderNote(long holder, long node, String reason) {
     }
   }
 
-  /** For a node that cannot take over. The holder passes the reason on if it gives up. */
+  /** For a node that cannot take over. The watchdog passes the reason on if it gives up. */
   public static void explain(Path file, String reason) throws IOException {
     Files.writeString(
         file, reason.replaceAll("\\s*\\R\\s*", " ") + "\n", StandardOpenOption.APPEND);
   }
 
-  /** Whether the holder runs. If the node does not, the holder is starting another one. */
+  /** Whether the watchdog runs. If the node does not, the watchdog is starting another one. */
   public boolean isHeld() {
     try {
-      return holder != 0
-          && Files.readString(Path.of("/proc/" + holder + "/cmdline"), StandardCharsets.ISO_8859_1)
-              .contains(ConnectionHolder.NAME);
+      return watchdog != 0
+          && Files.readString(
+                  Path.of("/proc/" + watchdog + "/cmdline"), StandardCharsets.ISO_8859_1)
+              .contains(Watchdog.NAME);
     } catch (IOException e) {
       return false;
     }
   }
 
   /**
-   * Tells a holder whose node has ended to end the connection, and the node that it is starting.
+   * Tells a watchdog whose node has ended to end the connection, and the node that it is starting.
    */
   public void giveUp() {
     if (isHeld()) {
-      LibC.INSTANCE.kill((int) holder, SIGTERM);
+      LibC.INSTANCE.kill((int) watchdog, SIGTERM);
     }
   }
 }

@@ -13,18 +13,21 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 
 /**
- * A pool of batches for the memory of regions. The scratch memory of a batch lives as long as the
- * batch. So a program that goes on after {@link #close} gets an error and does not crash.
+ * A pool of objects that each have a {@link Workspace}. It makes a new one only when all others are
+ * in use. A workspace's memory lives as long as the workspace, so a program that goes on after
+ * {@link #close} gets an error and does not crash.
  */
-final class MemoryBatches implements AutoCloseable {
+final class ScratchPool<T> implements AutoCloseable {
   private static final int SLAB_BYTES = 16 << 10;
 
   private final Fabric fabric;
+  private final Function<Workspace, T> maker;
 
   @GuardedBy("this")
-  private final ArrayDeque<MemoryBatch> free = new ArrayDeque<>();
+  private final ArrayDeque<T> free = new ArrayDeque<>();
 
   @GuardedBy("this")
   private final List<RegisteredMemory> registrations = new ArrayList<>();
@@ -35,7 +38,8 @@ final class MemoryBatches implements AutoCloseable {
   @GuardedBy("this")
   private int used;
 
-  MemoryBatches(Fabric fabric) {
+  ScratchPool(Fabric fabric, Function<Workspace, T> maker) {
+    this.maker = maker;
     this.fabric = fabric;
   }
 
@@ -44,18 +48,18 @@ final class MemoryBatches implements AutoCloseable {
    *
    * @param connection any connection of the fabric
    */
-  synchronized MemoryBatch take(Connection connection) {
-    MemoryBatch batch = free.pollLast();
-    if (batch != null) {
-      return batch;
+  synchronized T take(Connection connection) {
+    T idle = free.pollLast();
+    if (idle != null) {
+      return idle;
     }
     if (used == slab.capacity()) {
       addSlab();
     }
-    int at = used;
-    used += MemoryBatch.SCRATCH_BYTES;
+    long address = Memory.addressOf(slab) + used;
+    used += Workspace.BYTES;
     int key = registrations.get(registrations.size() - 1).localKey();
-    return new MemoryBatch(connection.newBatch(), slab, at, key);
+    return maker.apply(new Workspace(connection.newBatch(), address, key, slab));
   }
 
   @GuardedBy("this")
@@ -71,8 +75,8 @@ final class MemoryBatches implements AutoCloseable {
     used = 0;
   }
 
-  synchronized void giveBack(MemoryBatch batch) {
-    free.addLast(batch);
+  synchronized void giveBack(T idle) {
+    free.addLast(idle);
   }
 
   @Override

@@ -1,0 +1,382 @@
+package io.regionfs.daemon;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.cache.OriginFiles;
+import io.regionfs.cache.SealedFiles;
+import io.regionfs.client.Lifetimes;
+import io.regionfs.client.RpcDispatcher;
+import io.regionfs.client.Session;
+import io.regionfs.client.Transports;
+import io.regionfs.daemon.options.MountFlags;
+import io.regionfs.data.ClusterRegions;
+import io.regionfs.data.Regions;
+import io.regionfs.data.RemoteOptions;
+import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.WriteLeases;
+import io.regionfs.dataserver.HomeHandler;
+import io.regionfs.delegation.JournalReplay;
+import io.regionfs.delegation.LocalDirectories;
+import io.regionfs.fs.FsOptions;
+import io.regionfs.fs.RegionFileSystem;
+import io.regionfs.meta.AllowanceService;
+import io.regionfs.meta.JournalBackups;
+import io.regionfs.meta.Membership;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.origin.OriginClient;
+import io.regionfs.origin.OriginService;
+import io.regionfs.replication.FileHomes;
+import io.regionfs.replication.HeldJournals;
+import io.regionfs.replication.JournalSessions;
+import io.regionfs.replication.Replicator;
+import io.regionfs.restart.MountRecords;
+import io.regionfs.rpc.RpcTransport;
+import io.regionfs.store.LentMemory;
+import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.MemoryDirectory;
+import io.regionfs.threads.Environment;
+import io.regionfs.verbs.Fabric;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Puts together what lies below a node's mount: this host's memory, its way to that of the others,
+ * and the filesystem on both. It knows no device and no kernel, so the simulator runs it too. The
+ * {@code open} methods are called in their order here. The session's lifetimes close all.
+ */
+@SuppressWarnings("MustBeClosedChecker")
+public final class NodeCore {
+  private static final Duration STATUS_PATIENCE = Duration.ofSeconds(2);
+  private static final Duration IMPORT_PATIENCE = Duration.ofSeconds(30);
+
+  /**
+   * After this time, the host that asked this home to copy from another home copies the bytes
+   * itself.
+   */
+  private static final Duration COPY_ATTEMPT = Duration.ofSeconds(1);
+
+  /** A host that does not answer for so long has no copies any more. */
+  private static final Duration COPY_TIMEOUT = Duration.ofSeconds(3);
+
+  /**
+   * @param address where this host's fabric listens
+   * @param replicas of the metadata service
+   * @param key what identifies the node over all its processes
+   */
+  public record Setup(
+      MountFlags flags,
+      LentMemoryOptions memory,
+      InetSocketAddress address,
+      List<InetSocketAddress> replicas,
+      long key) {}
+
+  /** What serves the regions of this host, and finds those of the others. */
+  public record Home(
+      Replicator replicator,
+      JournalBackups journalBackups,
+      HomeHandler calls,
+      Regions regions,
+      AllowanceService quotas,
+      OriginClient origins,
+      SealedFiles sealed) {}
+
+  private final Session session;
+  private final RpcDispatcher dispatcher;
+  private final Setup setup;
+  private final MountFlags flags;
+  private final Environment environment;
+  private final Lifetimes lifetimes;
+  private final MetadataClient metadata;
+  private final MetadataClient impatient;
+  private final Fabric fabric;
+  private final RpcTransport transport;
+  private final WriteLeases leases;
+  private final RemoteRegions remote;
+  private final CompletableFuture<String> replacement = new CompletableFuture<>();
+  private @Nullable LentMemory lent;
+  private @Nullable Home home;
+  private @Nullable RegionFileSystem fileSystem;
+  private @Nullable CacheControl caches;
+
+  public NodeCore(Session session, RpcDispatcher dispatcher, Setup setup) {
+    Transports transports = session.transports();
+    this.session = session;
+    this.dispatcher = dispatcher;
+    this.setup = setup;
+    flags = setup.flags;
+    environment = transports.environment();
+    lifetimes = transports.lifetimes();
+    metadata = session.metadata();
+    impatient = transports.metadata("status", setup.replicas, STATUS_PATIENCE);
+    fabric = transports.fabric();
+    transport = transports.calls();
+    leases = new WriteLeases(session.node());
+    remote =
+        lifetimes.add(
+            "remote regions",
+            new RemoteRegions(
+                environment, metadata, fabric, transport, transports.remoteOptions(), leases));
+  }
+
+  /**
+   * @param base the directory for what outlives this process beside the memory
+   */
+  public LentMemory openMemory(MountRecords records, Path base) throws IOException {
+    lent =
+        lifetimes.add(
+            "lent memory",
+            LentMemory.open(environment, setup.memory, fabric, setup.address, remote::newBuffer));
+    records.keepAppendsIn(base);
+    lent.recordAppendsIn(records.appends());
+    lent.recordDrainIn(records);
+    return lent;
+  }
+
+  /** Answers other hosts from now on. */
+  public void openHome() throws IOException {
+    openHome(null);
+  }
+
+  /**
+   * @param succession null unless this process takes over a mount
+   */
+  void openHome(@Nullable Succession succession) throws IOException {
+    LentMemory lent = lent();
+    NodeId self = session.node();
+    RemoteRegions copies = impatientRegions("regions of copies", COPY_TIMEOUT);
+    HeldJournals journals =
+        lifetimes.add(
+            "held journals",
+            new HeldJournals(
+                lent,
+                fabric,
+                setup.memory.directory(),
+                new JournalsAtService(metadata, self, lent)));
+    sendOldChanges(copies, succession);
+    RemoteRegions copied = impatientRegions("regions to copy from", COPY_ATTEMPT);
+    AllowanceService quotas = impatient.allowances(self, metadata);
+    lent.limitBy(quotas, flags.timeout());
+    FileHomes homes = new FileHomesAtService(metadata, session.membership());
+    Replicator replicator = lifetimes.add("copies", new Replicator(lent, copies, homes, journals));
+    JournalSessions backups =
+        lifetimes.add("backups of the journal", new JournalSessions(lent, replicator, copies));
+    ClusterRegions regions = new ClusterRegions(environment, self, lent, remote, metadata);
+    RemoteRegions peers = impatientRegions("regions of peers", COPY_TIMEOUT);
+    OriginClient origins =
+        lifetimes.add(
+            "origins", new OriginClient(environment, metadata, transport, flags.timeout(), false));
+    SealedFiles sealed =
+        lifetimes.add(
+            "sealed files",
+            new SealedFiles(
+                new SealedFiles.Host(
+                    self,
+                    metadata,
+                    lent,
+                    replicator,
+                    regions,
+                    peers,
+                    origins,
+                    !flags.readOnlyHost())));
+    regions.cacheBy(sealed);
+    HomeHandler calls =
+        lifetimes.add("home calls", new HomeHandler(lent, copied, replicator, leases));
+    calls.answerCacheBy(sealed.calls());
+    dispatcher.connectHome(calls);
+    replicator.recover();
+    home = new Home(replicator, backups, calls, regions, quotas, origins, sealed);
+    lifetimes.add("membership", session);
+    lifetimes.add("farewell", sealed::leave);
+  }
+
+  private RemoteRegions impatientRegions(String purpose, Duration limit) {
+    RemoteOptions options = new RemoteOptions(limit, limit);
+    return lifetimes.add(
+        purpose, new RemoteRegions(environment, metadata, fabric, transport, options));
+  }
+
+  static List<Path> journal(LentMemoryOptions memory) {
+    return MemoryDirectory.JOURNAL.stream().map(memory.directory()::resolve).toList();
+  }
+
+  /** Sends what an earlier process of this node did in its directories and could not report. */
+  private void sendOldChanges(RemoteRegions others, @Nullable Succession succession)
+      throws IOException {
+    Membership joined = session.membership();
+    List<Path> journal = journal(setup.memory);
+    if (succession != null) {
+      succession.beforeReplay(journal);
+    }
+    if (!flags.readOnlyHost()) {
+      Runnable beforeReturn =
+          succession == null ? () -> {} : () -> succession.beforeReturningDirectories(joined);
+      boolean sent =
+          JournalReplay.run(
+              metadata.delegationService(),
+              joined.node(),
+              journal,
+              new DelegatedRegions(lent()),
+              hosts -> JournalSessions.askToSend(others, joined.node(), hosts),
+              beforeReturn);
+      if (sent && succession == null) {
+        joined.joinAgain();
+      }
+    } else if (JournalReplay.isAnyLeft(journal)) {
+      throw new CommandException(
+          "an earlier mount of this host made changes that the metadata service does not have yet:"
+              + " mount once without read_only_host");
+    }
+    if (succession != null) {
+      succession.afterReplay(metadata, joined);
+    }
+  }
+
+  /**
+   * Opens the filesystem, and begins to renew the lease.
+   *
+   * @param passThrough whether the kernel may use this host's regions itself
+   */
+  public RegionFileSystem openFiles(boolean passThrough) throws IOException {
+    if (!flags.dirsync() && !flags.readOnlyHost()) {
+      acceptDelegations();
+    }
+    fileSystem =
+        session.openFiles(
+            home().regions,
+            new FsOptions(
+                fabric.description(),
+                passThrough,
+                flags.coherence(),
+                flags.lifetime(),
+                flags.accessTimes() && !flags.readOnly(),
+                flags.replicas()));
+    session.membership().start(this::load, new Duties());
+    home().replicator.inventory().take();
+    if (!flags.readOnlyHost()) {
+      lifetimes.add(
+          "memory reserve",
+          new MemoryReserve(lent(), setup.memory.files(), metadata.evictions(), session.node()));
+    }
+    return fileSystem;
+  }
+
+  private void acceptDelegations() throws IOException {
+    LocalDirectories directories =
+        lifetimes.add(
+            "delegated directories",
+            new LocalDirectories(
+                metadata.delegationService(),
+                session.node(),
+                journal(setup.memory),
+                flags.timeout(),
+                new DelegatedRegions(lent()),
+                home().journalBackups));
+    metadata.delegate(directories);
+  }
+
+  /** Lets this host read origins for the cluster, unless it is a read-only host. */
+  public CacheControl openCaches(Path mountPoint) {
+    MetadataClient changes =
+        session.transports().metadata("cache", setup.replicas, IMPORT_PATIENCE);
+    OriginService service = null;
+    if (!flags.readOnlyHost()) {
+      OriginFiles files = home().sealed.origins();
+      service =
+          lifetimes.add(
+              "calls about origins",
+              new OriginService(
+                  environment,
+                  session.node(),
+                  metadata,
+                  changes,
+                  setup.key,
+                  files::counts,
+                  files::read));
+      home().origins.connect(session.node(), service);
+      dispatcher.connectOrigins(service);
+    }
+    caches = new CacheControl(environment, changes, home().origins, service, mountPoint.toString());
+    return caches;
+  }
+
+  /** Takes up the files that an earlier process of the node had exported or open. */
+  public void resume(Collection<InodeId> stillUsed) {
+    fileSystem().resumeExports();
+    fileSystem().resumeOpens(stillUsed);
+  }
+
+  public Session session() {
+    return session;
+  }
+
+  /** A client that fails soon if the service does not answer. */
+  MetadataClient impatient() {
+    return impatient;
+  }
+
+  RemoteRegions remote() {
+    return remote;
+  }
+
+  public LentMemory lent() {
+    return Objects.requireNonNull(lent);
+  }
+
+  public Home home() {
+    return Objects.requireNonNull(home);
+  }
+
+  public RegionFileSystem fileSystem() {
+    return Objects.requireNonNull(fileSystem);
+  }
+
+  public CacheControl caches() {
+    return Objects.requireNonNull(caches);
+  }
+
+  /** Completes with the reason if another process has joined as this node. */
+  CompletableFuture<String> replacement() {
+    return replacement;
+  }
+
+  private Membership.Load load() {
+    return new Membership.Load(
+        flags.readOnlyHost() ? 0 : lent().offeredBytes(),
+        lent().takenBytes(),
+        lent().status().regions(),
+        fabric.description(),
+        lent().isDraining());
+  }
+
+  /** Does what the metadata service asks of this node. */
+  private final class Duties implements Membership.Listener {
+    @Override
+    public void dead(List<InodeId> inodes) {
+      inodes.forEach(lent()::drop);
+    }
+
+    @Override
+    public void leaseLost() {
+      home().replicator.inventory().takeSoon();
+      fileSystem().reopenAll();
+    }
+
+    @Override
+    public void quotas(long version, boolean limitBytes) {
+      lent().quotasChanged(version, limitBytes ? home().quotas : null);
+    }
+
+    @Override
+    public void replaced(String reason) {
+      replacement.complete(reason);
+    }
+  }
+}

@@ -1,0 +1,10 @@
+package io.regionfs.verbs.soft;
+
+/** A queue pair whose connection can be left to the threads that poll or wait for completions. */
+public interface PolledQueuePair {
+  /**
+   * From now on the device need not read the connection between two waits, so what arrives then
+   * wakes no thread. The peer's requests are carried out and acknowledged that much later.
+   */
+  void readWhenPolled();
+}

@@ -1,0 +1,243 @@
+package io.regionfs.simulation;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.fs.FileSystem;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.fs.RegionFileSystem;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
+import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * The files whose bytes programs use. They are made and removed all the time, in a shared directory
+ * and in one for each node. A call may fail only for a reason that docs/semantics.md names.
+ */
+final class FileTree {
+  private static final int MOST_FILES = 4;
+  private static final long QUOTA_BYTES = 1 << 20;
+
+  private final SimulatedCluster cluster;
+  private final Scheduler scheduler;
+  private final Features features;
+  private final Faults faults;
+  private final InodeId top;
+  private final List<InodeId> directories = new ArrayList<>();
+  private final int replacedOneIn;
+
+  /** Those that programs can choose. */
+  private final List<SharedFile> current = new ArrayList<>();
+
+  private final List<SharedFile> all = new ArrayList<>();
+
+  private interface Calls {
+    void make() throws InterruptedException;
+  }
+
+  FileTree(
+      SimulatedCluster cluster, Features features, Faults faults, NodeHost.Node node, InodeId top) {
+    this.cluster = cluster;
+    this.scheduler = cluster.scheduler;
+    this.features = features;
+    this.faults = faults;
+    this.top = top;
+    replacedOneIn = scheduler.oneOf(List.of(3, 20, 200));
+    if (features.stripes()) {
+      Programs.setAttribute(node, top, "stripe", "2x64K");
+    }
+    for (int i = 0; i < features.nodes(); i++) {
+      directories.add(
+          node.files().makeDirectory(top, Name.of("of" + i), 0777, Program.CALLER).inode());
+    }
+    if (features.quota()) {
+      var unused =
+          cluster.operator().limitBytes(top, QUOTA_BYTES); // waits until the node has heard of it
+    }
+  }
+
+  void work(Program program) throws InterruptedException {
+    if (current.size() < MOST_FILES || scheduler.oneIn(replacedOneIn)) {
+      create(program);
+    } else {
+      SharedFile file = scheduler.oneOf(current);
+      boolean mayWrite = !scheduler.oneIn(3);
+      tolerate(program, file, () -> use(program, file, open(program, file, mayWrite), mayWrite));
+    }
+    List<SharedFile> full = current.stream().filter(SharedFile::isFull).toList();
+    if (current.size() > MOST_FILES || (!full.isEmpty() && scheduler.oneIn(5))) {
+      remove(program, scheduler.oneOf(full.isEmpty() ? current : full));
+    }
+  }
+
+  private void create(Program program) throws InterruptedException {
+    int own = program.node.membership().node().value() % directories.size();
+    InodeId directory = scheduler.oneIn(4) ? top : directories.get(own);
+    int kind = scheduler.random.nextInt(3);
+    Name name = Name.of(List.of("log", "data", "locked").get(kind) + all.size());
+    SharedFile file =
+        kind == 0
+            ? new AppendedFile(directory, name, scheduler)
+            : new OverwrittenFile(directory, name, scheduler, kind == 2);
+    all.add(file);
+    file.tell(program, "create ...");
+    tolerate(
+        program,
+        file,
+        () -> {
+          RegionFileSystem files = program.node.files();
+          FileSystem.Created made =
+              files.create(directory, name, 0666, Program.O_RDWR, Program.CALLER);
+          file.inode = made.attributes().inode();
+          file.tell(
+              program,
+              "created as " + made.attributes().inode() + " " + made.attributes().layout().parts());
+          if (features.needsSync()) {
+            files.sync();
+          }
+          // Often nobody knows the file before it is closed, so that its directory stays delegated.
+          boolean alone = scheduler.oneIn(2);
+          try {
+            if (!alone) {
+              current.add(file);
+            }
+            use(program, file, made.file(), true);
+          } finally {
+            if (alone && !scheduler.isClosing()) {
+              current.add(file);
+            }
+          }
+        });
+  }
+
+  /** As a kernel does, it looks the names up first. That recalls another host's directory. */
+  private OpenFile open(Program program, SharedFile file, boolean mayWrite) {
+    RegionFileSystem files = program.node.files();
+    file.tell(program, mayWrite ? "open ..." : "open for reading ...");
+    InodeId found = files.inodeOf(file.directory, file.name);
+    if (!found.equals(file.inode)) {
+      file.fail("its name leads to " + found);
+    }
+    return files.open(found, mayWrite ? Program.O_RDWR : Program.O_RDONLY, Program.CALLER);
+  }
+
+  private void use(Program program, SharedFile file, OpenFile opened, boolean mayWrite)
+      throws InterruptedException {
+    long lostLeases = program.node.membership().lostLeases();
+    try (opened) {
+      for (int i = scheduler.oneOf(List.of(1, 1, 3, 30)); i > 0; i--) {
+        file.use(program, opened, mayWrite);
+        program
+            .node
+            .process()
+            .sleep(
+                Duration.ofNanos(
+                    scheduler.someNanos(Duration.ofNanos(50_000), Duration.ofMillis(600))));
+      }
+      file.tell(program, "close");
+    } catch (FsException e) {
+      boolean gone = e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;
+      if (gone && !file.lost && !faults.mayHaveCostALease(program.node, lostLeases)) {
+        scheduler.story.fail(
+            file.toString(), new AssertionError(file + " is gone while it is open", e));
+      }
+      throw e;
+    }
+  }
+
+  private void remove(Program program, SharedFile file) throws InterruptedException {
+    current.remove(file);
+    file.removed = true;
+    file.tell(program, "unlink");
+    tolerate(program, file, () -> program.node.files().unlink(file.directory, file.name));
+  }
+
+  private void tolerate(Program program, SharedFile file, Calls calls) throws InterruptedException {
+    long begin = scheduler.now();
+    try {
+      calls.make();
+    } catch (FsException e) {
+      file.tell(program, e.getMessage() + "");
+      boolean excused =
+          switch (e.errno()) {
+            case EIO -> file.lost || faults.mayFailCallsSince(begin);
+            case ENOENT, ESTALE -> file.removed;
+            case ENOSPC -> features.scarce();
+            case EDQUOT -> features.quota();
+            default -> false;
+          };
+      if (!excused) {
+        scheduler.story.fail(file.toString(), e);
+      }
+    }
+  }
+
+  /** Moves a file to any host, or changes how many hosts keep it. Either may be refused. */
+  void changeLayout(NodeHost.Node node) throws InterruptedException {
+    SharedFile file = current.isEmpty() ? null : scheduler.oneOf(current);
+    if (file == null || file.inode == null) {
+      return;
+    }
+    try {
+      Layout layout = node.metadata().lookup(file.directory, file.name).layout();
+      if (scheduler.oneIn(3)) {
+        String copies = Integer.toString(1 + scheduler.random.nextInt(3));
+        scheduler.story.tell(file.toString(), file + " gets " + copies + " copies");
+        Programs.setAttribute(node, file.inode, "replicas", copies);
+      } else {
+        NodeId from = scheduler.oneOf(layout.hosts());
+        NodeHost to = scheduler.oneOf(cluster.nodes);
+        scheduler.story.tell(file.toString(), file + " moves from " + from + " to " + to);
+        var unused = cluster.operator().move(file.inode, from, to.name);
+      }
+    } catch (FsException | CommandException e) {
+      scheduler.story.tell(file.toString(), file + " stays as it is: " + e.getMessage());
+    }
+  }
+
+  /** To be called when the host loses power, and again before it is back. */
+  void noteLosses(NodeId host) {
+    for (SharedFile file : all) {
+      Layout layout = file.inode == null ? Layout.NONE : cluster.consensus.layoutOf(file.inode);
+      boolean unreported = layout.equals(Layout.NONE);
+      file.lost |=
+          unreported
+              ? features.copies() == 1
+              : layout.parts().stream().anyMatch(part -> part.upToDate().equals(List.of(host)));
+    }
+  }
+
+  /** For a time without faults and changes. */
+  void readAll(Program program) throws InterruptedException {
+    for (SharedFile file : all) {
+      if (file.inode != null && !file.removed) {
+        tolerate(
+            program,
+            file,
+            () -> {
+              try (OpenFile opened = open(program, file, false)) {
+                file.readAll(program, opened);
+              }
+            });
+      }
+    }
+  }
+
+  /** For the same time. */
+  void compareCopies() {
+    for (SharedFile file : current) {
+      InodeId inode = Objects.requireNonNull(file.inode);
+      if (!file.lost
+          && file.isCertain()
+          && cluster.consensus.layoutOf(inode).isReplicated()
+          && cluster.operator().differentBackups(inode) > 0) {
+        file.fail("its copies differ");
+      }
+    }
+  }
+}

@@ -1,0 +1,160 @@
+package io.regionfs.simulation;
+
+import io.regionfs.fs.LockRequest;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.AttributeChange;
+import io.regionfs.model.FallocateMode;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * A file with a few ranges that are written, read, punched and cut off. If it is locked, programs
+ * do that only under its lock, and two of them must never both be allowed to write.
+ */
+final class OverwrittenFile extends SharedFile {
+  private final boolean locked;
+  private final List<Register> ranges = new ArrayList<>();
+  private final List<Holding> holdings = new ArrayList<>();
+
+  /**
+   * @param lostLeases as before the request
+   */
+  private record Holding(NodeHost.Node node, long lostLeases) {
+    boolean mayWrite() {
+      return !node.process().isDead()
+          && node.membership().areLocksHeld()
+          && node.membership().lostLeases() == lostLeases;
+    }
+  }
+
+  OverwrittenFile(InodeId directory, Name name, Scheduler scheduler, boolean locked) {
+    super(directory, name, scheduler);
+    this.locked = locked;
+    long offset = 0;
+    for (int i = scheduler.random.nextInt(3); i >= 0; i--) {
+      int length = someLength();
+      ranges.add(new Register(offset, length, scheduler::moment));
+      offset += length + (scheduler.oneIn(2) ? 0 : someLength());
+    }
+  }
+
+  @Override
+  void use(Program program, OpenFile file, boolean mayWrite) throws InterruptedException {
+    if (locked && mayWrite) {
+      useUnderLock(program, file);
+    } else {
+      useOnce(program, file, mayWrite);
+    }
+  }
+
+  private void useOnce(Program program, OpenFile file, boolean mayWrite) {
+    int index = scheduler.random.nextInt(ranges.size());
+    Register range = ranges.get(index);
+    int choice = mayWrite ? scheduler.random.nextInt(20) : Integer.MAX_VALUE;
+    if (choice < 8) {
+      long number = nextNumber();
+      change(
+          program,
+          "write " + number + " to " + text(range),
+          List.of(range),
+          number,
+          () -> program.write(file, range.offset, range.length, number, false));
+    } else if (choice == 8) {
+      change(
+          program,
+          "punch " + text(range),
+          List.of(range),
+          0,
+          () -> file.allocate(FallocateMode.PUNCH_HOLE, range.offset, range.length));
+    } else if (choice == 9) {
+      AttributeChange size = new AttributeChange(null, null, null, range.offset, null, null);
+      InodeId target = Objects.requireNonNull(inode);
+      change(
+          program,
+          "truncate to " + range.offset,
+          ranges.subList(index, ranges.size()),
+          0,
+          () -> file.changeUnderLocks(() -> program.node.files().setAttributes(target, size)));
+    } else {
+      read(program, file, range);
+    }
+  }
+
+  private void useUnderLock(Program program, OpenFile file) throws InterruptedException {
+    long owner = nextNumber();
+    Holding own = new Holding(program.node, program.node.membership().lostLeases());
+    file.lock(new LockRequest(owner, true, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 1), true);
+    tell(program, "has the lock");
+    // A node that was stopped meanwhile may hear of a lock that it has lost already.
+    if (own.mayWrite()) {
+      ranges.forEach(Register::fence);
+    }
+    holdings.add(own);
+    try {
+      // A node that is cut off goes on, so that it is still there when another gets the lock.
+      for (int i = scheduler.random.nextInt(6);
+          i >= 0 || !program.node.membership().isLeaseHeld();
+          i--) {
+        List<NodeHost.Node> writers =
+            holdings.stream().filter(Holding::mayWrite).map(Holding::node).toList();
+        if (writers.size() > 1) {
+          fail(writers + " hold the same lock");
+        }
+        useOnce(program, file, true);
+        program.node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(100)));
+      }
+    } finally {
+      holdings.remove(own);
+    }
+    tell(program, "unlocks");
+    file.lock(new LockRequest(owner, true, LockRequest.Kind.UNLOCK, 0, Long.MAX_VALUE, 1), false);
+  }
+
+  private void change(
+      Program program, String what, List<Register> changed, long number, Runnable call) {
+    tell(program, what + " ...");
+    List<Register.Write> writes = changed.stream().map(range -> range.beginWrite(number)).toList();
+    try {
+      call.run();
+    } catch (FsException e) {
+      for (int i = 0; i < writes.size() && isRefusal(e); i++) {
+        changed.get(i).refuse(writes.get(i));
+      }
+      throw e;
+    }
+    tell(program, what + ": done");
+    for (int i = 0; i < writes.size(); i++) {
+      changed.get(i).acknowledge(writes.get(i));
+    }
+  }
+
+  private void read(Program program, OpenFile file, Register range) {
+    tell(program, "read " + text(range) + " ...");
+    Register.Read read = range.beginRead();
+    long[] words = program.read(file, range.offset, range.length);
+    tell(program, "read " + text(range) + ": " + (words.length == 0 ? "nothing" : words[0]));
+    String wrong = range.endRead(read, words);
+    if (!wrong.isEmpty()) {
+      fail(wrong);
+    }
+  }
+
+  private static String text(Register range) {
+    return range.offset + "+" + range.length;
+  }
+
+  @Override
+  void readAll(Program program, OpenFile file) {
+    ranges.forEach(range -> read(program, file, range));
+  }
+
+  @Override
+  boolean isCertain() {
+    return ranges.stream().allMatch(Register::isCertain);
+  }
+}

@@ -1,0 +1,65 @@
+package io.regionfs.simulation;
+
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Caller;
+import io.regionfs.posix.Memory;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/** A thread of a node, and the calls that it makes on files. */
+final class Program {
+  static final Caller CALLER = new Caller(1000, 100, 42);
+  static final int O_RDONLY = 0;
+  static final int O_RDWR = 2;
+
+  /** The most that the kernel passes on in one request. */
+  static final int MOST_BYTES = 1 << 20;
+
+  final NodeHost.Node node;
+
+  private @Nullable TransferBuffer buffer;
+
+  Program(NodeHost.Node node) {
+    this.node = node;
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // closed with the process
+  private TransferBuffer buffer() {
+    if (buffer == null) {
+      buffer = node.process().lifetimes.add("buffer", node.files().newBuffer(MOST_BYTES));
+    }
+    return buffer;
+  }
+
+  /** Writes the same number into each word. */
+  void write(OpenFile file, long offset, int length, long number, boolean append) {
+    long address = buffer().address();
+    Memory.putLong(address, number);
+    for (int done = Long.BYTES; done < length; done *= 2) {
+      Memory.copy(address, address + done, Math.min(done, length - done));
+    }
+    file.write(offset, buffer(), 0, length, append);
+  }
+
+  long[] read(OpenFile file, long offset, int length) {
+    long[][] words = new long[1][];
+    file.read(
+        offset,
+        length,
+        buffer(),
+        (address, count) -> {
+          if (count % Long.BYTES != 0) {
+            throw new AssertionError("the file ends within a word, at " + (offset + count));
+          }
+          words[0] = new long[count / Long.BYTES];
+          Arrays.setAll(words[0], i -> Memory.getLong(address + (long) i * Long.BYTES));
+        });
+    return words[0];
+  }
+
+  @Override
+  public String toString() {
+    return node.toString();
+  }
+}

@@ -1,0 +1,73 @@
+package io.regionfs.simulation;
+
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** A file whose bytes programs of all nodes use at once. A subclass knows what they may see. */
+abstract class SharedFile {
+  final InodeId directory;
+  final Name name;
+  final Scheduler scheduler;
+
+  /** Null until it is made. */
+  @Nullable InodeId inode;
+
+  /** Whether somebody has begun to remove its name. */
+  boolean removed;
+
+  /** Whether a host has lost power with the only copy of a part. */
+  boolean lost;
+
+  private long lastNumber;
+
+  SharedFile(InodeId directory, Name name, Scheduler scheduler) {
+    this.directory = directory;
+    this.name = name;
+    this.scheduler = scheduler;
+  }
+
+  /** Makes some calls. */
+  abstract void use(Program program, OpenFile file, boolean mayWrite) throws InterruptedException;
+
+  abstract void readAll(Program program, OpenFile file);
+
+  /** Whether all changes have returned, so that the copies have to be equal. */
+  abstract boolean isCertain();
+
+  boolean isFull() {
+    return false;
+  }
+
+  final long nextNumber() {
+    return ++lastNumber;
+  }
+
+  /** Whole words: often a few, sometimes more than a stripe. */
+  final int someLength() {
+    int most = scheduler.oneOf(List.of(8, 8, 512, 512, 4096, 20_000));
+    return Long.BYTES * (1 + scheduler.random.nextInt(most));
+  }
+
+  /** Whether the call has left nothing in the file. */
+  static boolean isRefusal(FsException e) {
+    return e.errno() == Errno.ENOSPC || e.errno() == Errno.EDQUOT;
+  }
+
+  final void tell(Program program, String what) {
+    scheduler.story.tell(toString(), program + " " + this + ": " + what);
+  }
+
+  final void fail(String what) {
+    scheduler.story.fail(toString(), this + ": " + what);
+  }
+
+  @Override
+  public final String toString() {
+    return name.toString();
+  }
+}

@@ -1,0 +1,242 @@
+package io.regionfs.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.client.Transports;
+import io.regionfs.daemon.Operator;
+import io.regionfs.daemon.options.MountFlags;
+import io.regionfs.metaserver.MetadataOptions;
+import io.regionfs.model.NodeId;
+import io.regionfs.threads.Environment;
+import io.regionfs.verbs.Atomics;
+import io.regionfs.verbs.Fabric;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The real metadata service and real nodes without mounts, on a simulated network, fabric and log.
+ * The thread that makes it may call the nodes. Simulated time passes while that thread waits.
+ */
+public final class SimulatedCluster implements AutoCloseable {
+  private static final Path TMPFS = Path.of("/dev/shm");
+
+  /** When nothing is hurt, all that is awaited happens within this time. */
+  private static final Duration PATIENCE = Duration.ofMinutes(1);
+
+  public final Network network;
+  public final Consensus consensus;
+  public final List<ReplicaHost> replicas = new ArrayList<>();
+  public final List<NodeHost> nodes = new ArrayList<>();
+
+  final Scheduler scheduler;
+  final Path directory;
+  final SimulatedFabric.Device device;
+
+  private final LogCapture logs;
+
+  /** The process of the commands, which no fault hits. */
+  private final SimulatedProcess own;
+
+  private final Operator operator;
+
+  private final List<SimulatedProcess> outsiders = new ArrayList<>();
+
+  /** With one replica of the service. The seed decides all delays, and the kind of device. */
+  public SimulatedCluster(long seed) throws IOException {
+    this(seed, MetadataOptions.DEFAULT_SHARED_PAUSE);
+  }
+
+  /** See {@link MetadataOptions#sharedPause}. */
+  public SimulatedCluster(long seed, Duration sharedPause) throws IOException {
+    this(new Scheduler(seed), 1, sharedPause);
+  }
+
+  SimulatedCluster(Scheduler scheduler, int replicaCount, Duration sharedPause) throws IOException {
+    this.scheduler = scheduler;
+    directory = Files.createTempDirectory(TMPFS, "regionfs-simulation");
+    logs = new LogCapture(scheduler);
+    network = new Network(scheduler);
+    consensus = new Consensus(scheduler, network);
+    Atomics atomics = scheduler.oneOf(List.of(Atomics.values()));
+    device = new SimulatedFabric.Device(atomics, atomics != Atomics.GLOBAL);
+    for (int number = 1; number <= replicaCount; number++) {
+      replicas.add(new ReplicaHost(scheduler, number, network, consensus, sharedPause));
+    }
+    replicas.forEach(Host::start);
+    own = new SimulatedProcess(scheduler, "operator");
+    operator = new Operator(transportsOf(own, null), service());
+  }
+
+  public List<InetSocketAddress> service() {
+    return replicas.stream().map(host -> host.address).toList();
+  }
+
+  Transports transportsOf(SimulatedProcess process, @Nullable Duration timeout) {
+    Fabric fabric =
+        process.lifetimes.add("fabric", new SimulatedFabric(scheduler, network, process, device));
+    return new Transports(
+        process, process.lifetimes, fabric, network.transportOf(process), timeout);
+  }
+
+  /** Starts a process that is no node, on a host of its own. */
+  public Transports addOutsider(String host) {
+    SimulatedProcess process = new SimulatedProcess(scheduler, host);
+    outsiders.add(process);
+    return transportsOf(process, null);
+  }
+
+  /** Another host, whose node has not started. */
+  NodeHost newHost(long memoryBytes, List<String> mountOptions) {
+    NodeHost host =
+        new NodeHost(this, nodes.size() + 1, memoryBytes, MountFlags.parse(mountOptions));
+    nodes.add(host);
+    return host;
+  }
+
+  /** Starts another node, and waits until it has joined. */
+  public NodeHost add(long memoryBytes, String... mountOptions) {
+    NodeHost host = newHost(memoryBytes, List.of(mountOptions));
+    host.start();
+    await(host::isUp, () -> host + " has not started");
+    return host;
+  }
+
+  /** Starts more nodes, and waits until all nodes know them. */
+  public void addAll(int count, long memoryBytes, String... mountOptions) {
+    for (int i = 0; i < count; i++) {
+      awaitKnown(add(memoryBytes, mountOptions), true);
+    }
+  }
+
+  /** Starts a node that has ended, and waits until all nodes know it. */
+  public void startAgain(NodeHost host) {
+    host.start();
+    await(host::isUp, () -> host + " has not started");
+    awaitKnown(host, true);
+  }
+
+  /** Waits until the lease of a node has ended, and all running nodes know it. */
+  public void awaitLeaseEnd(NodeHost ended) {
+    awaitKnown(ended, false);
+  }
+
+  private void awaitKnown(NodeHost host, boolean alive) {
+    for (NodeHost other : running()) {
+      eventually(
+          () ->
+              assertThat(other.metadata().isAlive(host.id()))
+                  .as("%s lives for %s", host, other)
+                  .isEqualTo(alive));
+    }
+  }
+
+  public List<NodeHost> running() {
+    return nodes.stream().filter(NodeHost::isUp).toList();
+  }
+
+  public NodeHost host(NodeId id) {
+    return nodes.stream().filter(host -> host.id().equals(id)).findFirst().orElseThrow();
+  }
+
+  /** Runs the tasks at the same time, and waits for them. One that throws fails the story. */
+  public void inParallel(List<Runnable> tasks) {
+    int[] left = {tasks.size()};
+    for (Runnable task : tasks) {
+      own.execute(
+          () -> {
+            task.run();
+            left[0]--;
+          });
+    }
+    await(() -> left[0] == 0, () -> "a call hangs" + scheduler.stacks());
+  }
+
+  /** A process may log errors that contain one of these texts. Any other fails the test. */
+  public void allowErrors(String... texts) {
+    logs.allowed.addAll(List.of(texts));
+  }
+
+  /** Adds a line to the story that a failure tells. */
+  public void tell(String text) {
+    scheduler.story.tell("", text);
+  }
+
+  /** The clock and the threads for a test's own code. */
+  public Environment environment() {
+    return own;
+  }
+
+  public Operator operator() {
+    return operator;
+  }
+
+  List<Host> hosts() {
+    return Stream.concat(replicas.stream(), nodes.stream()).toList();
+  }
+
+  /** Lets time pass. */
+  public void pass(Duration time) {
+    boolean unused = scheduler.runUntil(() -> false, time);
+    checkStory();
+  }
+
+  /** Lets time pass until a condition holds. It is asked after each event, and must not wait. */
+  public void await(BooleanSupplier condition, Supplier<String> otherwise) {
+    if (!scheduler.runUntil(condition, PATIENCE)) {
+      scheduler.story.fail(otherwise.get());
+    }
+    checkStory();
+  }
+
+  /** Lets time pass until the assertions hold. They may make calls. */
+  public void eventually(Runnable assertions) {
+    long end = scheduler.now() + PATIENCE.toNanos();
+    for (long millis = 10; ; millis = Math.min(2 * millis, 1000)) {
+      try {
+        assertions.run();
+        return;
+      } catch (AssertionError e) {
+        if (scheduler.now() > end) {
+          throw e;
+        }
+      }
+      pass(Duration.ofMillis(millis));
+    }
+  }
+
+  private void checkStory() {
+    if (scheduler.story.hasFailed()) {
+      throw new AssertionError(scheduler.story.failure().orElseThrow());
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    List<SimulatedProcess> processes = new ArrayList<>(List.of(own));
+    processes.addAll(outsiders);
+    hosts().forEach(host -> processes.addAll(host.processes()));
+    try (logs) {
+      if (!scheduler.isStuck()) {
+        processes.forEach(SimulatedProcess::kill);
+        scheduler.close();
+        processes.forEach(SimulatedProcess::release);
+      }
+    } finally {
+      try (Stream<Path> all = Files.walk(directory)) {
+        for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
+          Files.delete(path);
+        }
+      }
+    }
+  }
+}

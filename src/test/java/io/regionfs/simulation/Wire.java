@@ -1,0 +1,58 @@
+package io.regionfs.simulation;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+
+/** One direction of a reliable connection. Packets keep their order, and wait at a cut. */
+final class Wire {
+  private static final long RESENT_AFTER = Duration.ofMillis(200).toNanos();
+
+  private record Packet(long due, Runnable arrival) {}
+
+  private final Scheduler scheduler;
+  private final Network network;
+  private final SimulatedFabric from;
+  private final SimulatedFabric to;
+  private final Deque<Packet> packets = new ArrayDeque<>();
+  private boolean moving;
+
+  Wire(SimulatedFabric from, SimulatedFabric to) {
+    this.scheduler = from.scheduler;
+    this.network = from.network;
+    this.from = from;
+    this.to = to;
+  }
+
+  void send(Runnable arrival) {
+    long delay = network.delayNanos(from.process.host, to.process.host);
+    packets.add(
+        new Packet(scheduler.now() + delay + (network.losesPacket() ? RESENT_AFTER : 0), arrival));
+    if (!moving) {
+      moving = true;
+      scheduler.after(delay, this::deliver);
+    }
+  }
+
+  /** The kernel answers for a dead process. */
+  boolean delivers() {
+    boolean receives = to.process.isRunning() || to.process.isDead() || to.device.worksAlone();
+    return receives && network.passes(from.process.host, to.process.host);
+  }
+
+  private void deliver() {
+    if (!packets.isEmpty() && packets.element().due <= scheduler.now() && delivers()) {
+      packets.remove().arrival.run();
+    }
+    moving = !packets.isEmpty();
+    if (moving) {
+      long due = packets.element().due - scheduler.now();
+      scheduler.after(
+          delivers() ? due : scheduler.random.nextLong(2 * RESENT_AFTER), this::deliver);
+    }
+  }
+
+  void discard() {
+    packets.clear();
+  }
+}

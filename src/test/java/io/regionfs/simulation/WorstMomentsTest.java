@@ -1,0 +1,176 @@
+package io.regionfs.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.AttributeChange;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Orders of events that seeds have found. A seed tells another story when the code changes. */
+class WorstMomentsTest {
+  private static final long AMPLE_BYTES = 64 << 20;
+  private static final Name NAME = Name.of("file");
+
+  private final SimulatedCluster cluster;
+
+  WorstMomentsTest() throws IOException {
+    cluster = new SimulatedCluster(1);
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    cluster.close();
+  }
+
+  private List<NodeHost.Node> start(int nodes) {
+    return Stream.generate(() -> cluster.add(AMPLE_BYTES, "dirsync").node()).limit(nodes).toList();
+  }
+
+  private static InodeId directory(NodeHost.Node node, String... attributes) {
+    InodeId made =
+        node.files().makeDirectory(InodeId.ROOT, Name.of("top"), 0777, Program.CALLER).inode();
+    for (int i = 0; i < attributes.length; i += 2) {
+      Programs.setAttribute(node, made, attributes[i], attributes[i + 1]);
+    }
+    return made;
+  }
+
+  private static InodeId makeFile(NodeHost.Node node, InodeId directory) {
+    return node.files().makeFile(directory, NAME, 0666, Program.CALLER).inode();
+  }
+
+  private static OpenFile open(NodeHost.Node node, InodeId file) {
+    return node.files().open(file, Program.O_RDWR, Program.CALLER);
+  }
+
+  /** One of these writes is the one with which the host takes a write lease. */
+  @ParameterizedTest
+  @ValueSource(ints = {2, 3, 4, 5, 6, 7})
+  void aWriteToStripesWithCopiesSurvivesAnEarlierTruncationByAnotherHost(int writesBefore) {
+    List<NodeHost.Node> nodes = start(4);
+    InodeId file =
+        makeFile(nodes.get(0), directory(nodes.get(0), "replicas", "2", "stripe", "2x64K"));
+    Program writer = new Program(nodes.get(3));
+    try (OpenFile open = open(writer.node, file)) {
+      for (int i = 0; i < writesBefore; i++) {
+        writer.write(open, 0, 8, 1, false);
+      }
+      var unused =
+          nodes
+              .get(0)
+              .files()
+              .setAttributes(file, new AttributeChange(null, null, null, 0L, null, null));
+      writer.write(open, 0, 8, 2, false);
+      assertThat(writer.read(open, 0, 8)).containsExactly(2);
+    }
+  }
+
+  @Test
+  void aFileWithCopiesThatIsRemovedWhileItIsMadeLeavesNothing() throws InterruptedException {
+    List<NodeHost.Node> nodes = start(2);
+    InodeId top = directory(nodes.get(0), "replicas", "2");
+    cluster.network.slowDown(nodes.get(0).toString());
+    nodes.get(1).process().execute(() -> removeForEver(nodes.get(1), top));
+    for (int i = 0; i < 20; i++) {
+      var unused = makeFile(nodes.get(0), top);
+      cluster.eventually(() -> assertThat(Programs.list(nodes.get(0), top)).isEmpty());
+    }
+    cluster.eventually(() -> assertThat(nodes.get(0).core().lent().status().regions()).isZero());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aHomeThatIsReplacedDuringItsOwnWriteRepeatsItAtTheNewHome(boolean appends) {
+    cluster.addAll(2, AMPLE_BYTES, "dirsync");
+    Program cutOff = new Program(cluster.nodes.get(0).node());
+    Program other = new Program(cluster.nodes.get(1).node());
+    InodeId file = makeFile(cutOff.node, directory(cutOff.node, "replicas", "2"));
+    try (OpenFile own = open(cutOff.node, file)) {
+      cutOff.write(own, 0, 8, 1, false);
+      Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
+      boolean[] written = {false};
+      cutOff
+          .node
+          .process()
+          .execute(
+              () -> {
+                cutOff.write(own, 8, 8, 2, appends);
+                written[0] = true;
+              });
+      cluster.pass(Duration.ofSeconds(15));
+      try (OpenFile far = open(other.node, file)) {
+        other.write(far, 0, 8, 3, false);
+        reconnect.run();
+        cluster.await(() -> written[0], () -> "the write hangs");
+        assertThat(other.read(far, 0, 32)).containsExactly(3, 2);
+      }
+    }
+  }
+
+  @Test
+  void aFileIsMadeAlthoughTheHostOfItsCopyLosesItsLease() {
+    makeFileWithACopy(
+        top -> {
+          var unused = cluster.network.isolate(cluster.nodes.get(1).name);
+          cluster.pass(Duration.ofSeconds(15));
+        });
+  }
+
+  @Test
+  void aFileIsMadeAlthoughItsMakerLosesItsLeaseAndAnotherHostRemovesIt() {
+    makeFileWithACopy(
+        top -> {
+          Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
+          cluster.pass(Duration.ofSeconds(15));
+          cluster.nodes.get(1).files().unlink(top, NAME);
+          reconnect.run();
+        });
+    for (NodeHost host : cluster.nodes) {
+      cluster.eventually(() -> assertThat(host.lent().status().regions()).isZero());
+    }
+  }
+
+  /**
+   * @param meanwhile gets the directory, just before the service hears that the copy is in sync
+   */
+  private void makeFileWithACopy(Consumer<InodeId> meanwhile) {
+    cluster.addAll(2, AMPLE_BYTES, "dirsync");
+    NodeHost.Node maker = cluster.nodes.get(0).node();
+    InodeId top = directory(maker, "replicas", "2");
+    Predicate<Network.Call> namesCopy =
+        call ->
+            call.request().getOperation().getChangeLayout().getLayout().getPartsList().stream()
+                .anyMatch(part -> part.getInSyncCount() > 0);
+    List<Network.Call> sent = cluster.network.record(namesCopy);
+    Runnable release = cluster.network.hold(namesCopy);
+    List<InodeId> made = new ArrayList<>();
+    maker.process().execute(() -> made.add(makeFile(maker, top)));
+    cluster.await(() -> !sent.isEmpty(), () -> "the file gets no copy");
+    meanwhile.accept(top);
+    release.run();
+    cluster.await(() -> !made.isEmpty(), () -> "mknod hangs");
+  }
+
+  private static void removeForEver(NodeHost.Node node, InodeId directory) {
+    try {
+      while (true) {
+        Programs.removeAll(node, directory);
+        node.process().sleep(Duration.ofMillis(5));
+      }
+    } catch (InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+}
