@@ -1,5 +1,6 @@
 package io.regionfs.delegation;
 
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.meta.Metadata;

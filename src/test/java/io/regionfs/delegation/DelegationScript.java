@@ -1,5 +1,7 @@
 package io.regionfs.delegation;
 
+import static io.regionfs.simulation.SimulatedCluster.SEED;
+
 import com.google.protobuf.ByteString;
 import io.regionfs.data.Region;
 import io.regionfs.meta.Metadata;
@@ -18,12 +20,10 @@ import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 
 /** The calls that the tests of this package make on simulated nodes, mostly below their files. */
 abstract class DelegationScript {
-  static final long SEED = Long.getLong("regionfs.seed", 1);
 
   /** The mount option of a node that gets no directories. */
   static final String ALWAYS_ASKS = "dirsync";
@@ -77,15 +77,6 @@ abstract class DelegationScript {
         () ->
             cluster.consensus.read(state -> state.inodes().delegations().isIdle(node.id().value())),
         () -> node + " does not rest");
-  }
-
-  static CompletableFuture<Void> begin(NodeHost node, Runnable call) {
-    return CompletableFuture.runAsync(call, node.process()::execute);
-  }
-
-  final void finish(CompletableFuture<?> call) {
-    cluster.await(call::isDone, () -> "a call hangs");
-    call.join();
   }
 
   /** It belongs to user 7 and group 8. A file has no region. */

@@ -55,8 +55,8 @@ class HangingCallsTest extends DelegationScript implements Service, JournalBacku
       file(a, first, "x");
       a.metadata().list(InodeId.ROOT, 0);
       hanging = call;
-      CompletableFuture<Void> done = begin(a, () -> provoke(call, local, first, shared));
-      finish(hangs);
+      var done = cluster.runInBackground(() -> provoke(call, local, first, shared));
+      cluster.join(hangs);
 
       InodeId made = file(a, second, "y");
       assertThat(a.metadata().lookup(second, Name.of("y")).inode()).isEqualTo(made);
@@ -66,7 +66,7 @@ class HangingCallsTest extends DelegationScript implements Service, JournalBacku
       assertThat(done).isNotDone();
 
       released.complete(null);
-      finish(done);
+      cluster.join(done);
       assertThat(b.metadata().lookup(second, Name.of("y")).inode()).isEqualTo(made);
     }
   }

@@ -22,7 +22,6 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -116,11 +115,11 @@ class LocalDirectoriesTest extends DelegationScript {
     file(a, directory, "first");
     Runnable heal = cutService();
     InodeId x = file(a, directory, "x");
-    CompletableFuture<Void> synced = begin(a, a.metadata()::sync);
+    var synced = cluster.runInBackground(a.metadata()::sync);
     cluster.pass(Duration.ofSeconds(1));
     assertThat(synced).isNotDone();
     heal.run();
-    finish(synced);
+    cluster.join(synced);
     assertThat(cluster.consensus.<Boolean>read(names -> names.isSettled(x.value()))).isTrue();
   }
 

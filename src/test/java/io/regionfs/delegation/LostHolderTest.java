@@ -12,7 +12,6 @@ import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.simulation.NodeHost;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /** The directories of a lost host become usable by themselves, and its last files are kept. */
@@ -86,11 +85,15 @@ class LostHolderTest extends DelegationScript {
 
   @Test
   void aHostThatWasCutOffHearsThatItsChangesAreLost() {
-    CompletableFuture<Void> fsync = begin(lost, lost.metadata()::sync);
+    var fsync =
+        cluster.runInBackground(
+            () ->
+                assertThatThrownBy(lost.metadata()::sync)
+                    .hasMessageContaining("last changes are lost"));
 
     awaitRelease();
 
-    assertThatThrownBy(() -> finish(fsync)).hasMessageContaining("last changes are lost");
+    cluster.join(fsync);
     assertSalvaged();
     assertThat(lost.metadata().lookup(directory, Name.of("known")).inode()).isEqualTo(known);
   }

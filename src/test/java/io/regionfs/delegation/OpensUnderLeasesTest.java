@@ -1,6 +1,7 @@
 package io.regionfs.delegation;
 
 import static io.regionfs.model.InodeId.ROOT;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 

@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -27,7 +28,7 @@ class TreeReadingTest {
   private static final byte[] COLOUR = "user.colour".getBytes(UTF_8);
   private static final Instant LONG_AGO = Instant.parse("2001-02-03T04:05:06Z");
 
-  private final SimulatedCluster cluster = new SimulatedCluster(Long.getLong("regionfs.seed", 1));
+  private final SimulatedCluster cluster = new SimulatedCluster(SEED);
   private final List<Network.Call> queries =
       cluster.network.record(
           call -> call.request().hasQuery() && !call.request().getQuery().hasNodes());

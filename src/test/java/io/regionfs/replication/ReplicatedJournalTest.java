@@ -1,6 +1,7 @@
 package io.regionfs.replication;
 
 import static io.regionfs.replication.DirectoryModel.ROOT;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -44,7 +45,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Files with copies in delegated directories: they cost no commit, and outlive their host. */
 @SuppressWarnings("NullAway.Init") // by start()
 class ReplicatedJournalTest {
-  private static final long SEED = Long.getLong("regionfs.seed", 1);
   private static final String[] SALVAGE = {"directories were released", "that these changes made"};
   private static final long MEMORY_BYTES = 64 << 20;
 

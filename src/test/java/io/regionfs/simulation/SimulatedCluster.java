@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -25,9 +26,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The real metadata service and real nodes without mounts, on a simulated network, fabric and log.
- * The thread that makes it may call the nodes. Simulated time passes while that thread waits.
+ * The thread that makes it and the tasks in the background may call the nodes. Simulated time
+ * passes while all of them wait.
  */
 public final class SimulatedCluster implements AutoCloseable {
+  /** For tests that hold with any seed. {@code -Dregionfs.seed=N} gives them other delays. */
+  public static final long SEED = Long.getLong("regionfs.seed", 1);
+
   private static final Path TMPFS = Path.of("/dev/shm");
 
   /** When nothing is hurt, all that is awaited happens within this time. */
@@ -107,7 +112,7 @@ public final class SimulatedCluster implements AutoCloseable {
   public NodeHost add(long memoryBytes, String... mountOptions) {
     NodeHost host = newHost(memoryBytes, List.of(mountOptions));
     host.start();
-    await(host::isUp, () -> host + " has not started");
+    awaitUp(host);
     return host;
   }
 
@@ -121,17 +126,24 @@ public final class SimulatedCluster implements AutoCloseable {
   /** Starts a node that has ended, and waits until all nodes know it. */
   public void startAgain(NodeHost host) {
     host.start();
-    await(host::isUp, () -> host + " has not started");
+    awaitUp(host);
     awaitKnown(host, true);
   }
 
-  /** Waits until the lease of a node has ended, and all running nodes know it. */
+  /** Waits until the lease of a node has ended, and all other running nodes know it. */
   public void awaitLeaseEnd(NodeHost ended) {
     awaitKnown(ended, false);
   }
 
+  private void awaitUp(NodeHost host) {
+    eventually(() -> assertThat(host.isUp()).as("%s has started", host).isTrue());
+  }
+
   private void awaitKnown(NodeHost host, boolean alive) {
     for (NodeHost other : running()) {
+      if (!alive && other.equals(host)) {
+        continue; // it is paused or cut off
+      }
       eventually(
           () ->
               assertThat(other.metadata().isAlive(host.id()))
@@ -148,17 +160,38 @@ public final class SimulatedCluster implements AutoCloseable {
     return nodes.stream().filter(host -> host.id().equals(id)).findFirst().orElseThrow();
   }
 
-  /** Runs the tasks at the same time, and waits for them. One that throws fails the story. */
-  public void inParallel(List<Runnable> tasks) {
-    int[] left = {tasks.size()};
-    for (Runnable task : tasks) {
-      own.execute(
-          () -> {
-            task.run();
-            left[0]--;
-          });
+  /** Runs a task in another thread, which no fault hits. If the task throws, the test fails. */
+  public <T> CompletableFuture<T> inBackground(Supplier<T> task) {
+    CompletableFuture<T> result = new CompletableFuture<>();
+    own.execute(() -> result.complete(task.get()));
+    return result;
+  }
+
+  /** {@link #inBackground} for a task without a result. */
+  public CompletableFuture<Boolean> runInBackground(Runnable task) {
+    return inBackground(
+        () -> {
+          task.run();
+          return true;
+        });
+  }
+
+  /** Lets time pass until the result is there. */
+  public <T> T join(CompletableFuture<T> result) {
+    try {
+      if (!own.await(result, PATIENCE)) {
+        scheduler.story.fail("a task hangs" + scheduler.stacks());
+      }
+    } catch (InterruptedException e) {
+      throw new AssertionError(e);
     }
-    await(() -> left[0] == 0, () -> "a call hangs" + scheduler.stacks());
+    checkStory();
+    return result.join();
+  }
+
+  /** Runs the tasks in the background at the same time, and joins them. */
+  public void inParallel(List<Runnable> tasks) {
+    tasks.stream().map(this::runInBackground).toList().forEach(this::join);
   }
 
   /** A process may log errors that contain one of these texts. Any other fails the test. */
@@ -186,11 +219,17 @@ public final class SimulatedCluster implements AutoCloseable {
 
   /** Lets time pass. */
   public void pass(Duration time) {
-    boolean unused = scheduler.runUntil(() -> false, time);
+    long end = scheduler.now() + time.toNanos();
+    while (scheduler.now() < end) {
+      scheduler.currentStrand().block(end - scheduler.now());
+    }
     checkStory();
   }
 
-  /** Lets time pass until a condition holds. It is asked after each event, and must not wait. */
+  /**
+   * Lets time pass until a condition holds. It is asked after each event, and must not wait. Only
+   * for the thread that has made the cluster.
+   */
   public void await(BooleanSupplier condition, Supplier<String> otherwise) {
     if (!scheduler.runUntil(condition, PATIENCE)) {
       scheduler.story.fail(otherwise.get());
@@ -201,7 +240,7 @@ public final class SimulatedCluster implements AutoCloseable {
   /** Lets time pass until the assertions hold. They may make calls. */
   public void eventually(Runnable assertions) {
     long end = scheduler.now() + PATIENCE.toNanos();
-    for (long millis = 10; ; millis = Math.min(2 * millis, 1000)) {
+    for (long millis = 1; ; millis = Math.min(2 * millis, 1000)) {
       try {
         assertions.run();
         return;
