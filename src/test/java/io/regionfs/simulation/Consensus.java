@@ -115,10 +115,6 @@ public final class Consensus {
     return leader != null && leader.known.leads() && leader.known.term() == term;
   }
 
-  boolean isLedBy(String host) {
-    return leader != null && leader.process.host.equals(host);
-  }
-
   /** Whether all replicas have applied all commands. */
   boolean isSettled() {
     return members.values().stream().allMatch(member -> member.applied == committed.size());

@@ -3,6 +3,7 @@ package io.regionfs.simulation;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
 /** Hurts a simulated cluster, for anything between a moment and more than a lease. */
@@ -12,6 +13,7 @@ final class Faults {
 
   private enum Kind {
     ISOLATION,
+    APART_FROM_SERVICE,
     ONE_WAY_CUT,
     CUT,
     FIREWALL,
@@ -50,30 +52,60 @@ final class Faults {
     this.network = cluster.network;
     this.consensus = cluster.consensus;
     while (kinds.isEmpty()) {
-      Stream.of(Kind.values()).filter(kind -> scheduler.oneIn(2)).forEach(kinds::add);
+      Stream.of(Kind.values()).filter(kind -> scheduler.oneIn(3)).forEach(kinds::add);
     }
     longestPause = Duration.ofSeconds(2 + scheduler.random.nextInt(15));
   }
 
   void begin() {
-    scheduler.after(
+    network.delayOneIn(scheduler.oneOf(List.of(0, 5, 50)));
+    planNext();
+  }
+
+  private void planNext() {
+    at(
         scheduler.someNanos(Duration.ofMillis(200), longestPause),
-        () -> {
-          if (!over) {
-            if (!powerless) {
-              inflict(scheduler.oneOf(kinds), victim());
+        (host, peer) -> {
+          while (!powerless) {
+            inflict(scheduler.oneOf(kinds), host, peer);
+            if (!scheduler.oneIn(4)) {
+              break;
             }
-            begin();
           }
+          planNext();
         });
+  }
+
+  /** Chooses a victim and another host after this time, mostly those of a step that follows it. */
+  private void at(long nanos, BiConsumer<Host, Host> fault) {
+    Triggers.Fault strike =
+        (from, to) -> {
+          if (!over) {
+            boolean sender = scheduler.oneIn(2);
+            Host host = namedOrAny(sender ? from : to, cluster.hosts());
+            List<Host> others = cluster.hosts().stream().filter(one -> !one.equals(host)).toList();
+            fault.accept(host, namedOrAny(sender ? to : from, others));
+          }
+        };
+    scheduler.after(
+        nanos,
+        scheduler.oneIn(5) ? () -> strike.strike("", "") : () -> network.triggers.arm(strike));
+  }
+
+  private <T extends Host> T namedOrAny(String name, List<T> hosts) {
+    return hosts.stream()
+        .filter(host -> host.name.equals(name))
+        .findAny()
+        .orElseGet(() -> scheduler.oneOf(hosts));
   }
 
   /** One node loses power, at some time in this span. It is back when the other faults are over. */
   void cutPowerWithin(Duration span, Losses losses) {
-    scheduler.after(
+    at(
         scheduler.random.nextLong(span.toNanos()),
-        () -> {
-          NodeHost host = scheduler.oneOf(cluster.nodes);
+        (victim, peer) -> {
+          NodeHost host =
+              namedOrAny((victim instanceof NodeHost ? victim : peer).name, cluster.nodes);
           if (host.isUp()) {
             scheduler.story.tell("", host + " loses power");
             powerless = true;
@@ -121,25 +153,23 @@ final class Faults {
     return node.membership().lostLeases() != lostLeases || (consensus.expiries() > 0 && !isCalm());
   }
 
-  /** Faults of the leader matter most. */
-  private Host victim() {
-    List<Host> hosts = cluster.hosts();
-    return hosts.stream()
-        .filter(host -> consensus.isLedBy(host.name) && scheduler.oneIn(3))
-        .findAny()
-        .orElseGet(() -> scheduler.oneOf(hosts));
+  private Runnable separate(Host host, List<? extends Host> others) {
+    List<Runnable> cuts = new ArrayList<>();
+    for (Host other : others) {
+      cuts.add(network.cut(host.name, other.name));
+      cuts.add(network.cut(other.name, host.name));
+    }
+    return () -> cuts.forEach(Runnable::run);
   }
 
-  private void inflict(Kind kind, Host host) {
+  private void inflict(Kind kind, Host host, Host peer) {
     SimulatedProcess process = host.process();
-    Host peer = scheduler.oneOf(cluster.hosts().stream().filter(one -> !one.equals(host)).toList());
     switch (kind) {
       case ISOLATION -> lasting(host.name + " is cut off", network.isolate(host.name));
-      case CUT -> {
-        List<Runnable> cuts =
-            List.of(network.cut(host.name, peer.name), network.cut(peer.name, host.name));
-        lasting(host.name + " and " + peer.name + " are apart", () -> cuts.forEach(Runnable::run));
-      }
+      case APART_FROM_SERVICE ->
+          lasting(host.name + " and the service are apart", separate(host, cluster.replicas));
+      case CUT ->
+          lasting(host.name + " and " + peer.name + " are apart", separate(host, List.of(peer)));
       case ONE_WAY_CUT ->
           lasting(host.name + " cannot send to " + peer.name, network.cut(host.name, peer.name));
       case FIREWALL ->
@@ -193,6 +223,7 @@ final class Faults {
   /** Heals all that is hurt. */
   void end() {
     over = true;
+    network.delayOneIn(0);
     cures.forEach(Runnable::run);
     cures.clear();
   }

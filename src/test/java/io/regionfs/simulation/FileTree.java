@@ -20,7 +20,7 @@ import java.util.Objects;
  * and in one for each node. A call may fail only for a reason that docs/semantics.md names.
  */
 final class FileTree {
-  private static final int MOST_FILES = 4;
+
   private static final long QUOTA_BYTES = 1 << 20;
 
   private final SimulatedCluster cluster;
@@ -29,6 +29,7 @@ final class FileTree {
   private final Faults faults;
   private final InodeId top;
   private final List<InodeId> directories = new ArrayList<>();
+  private final int mostFiles;
   private final int replacedOneIn;
 
   /** Those that programs can choose. */
@@ -47,6 +48,7 @@ final class FileTree {
     this.features = features;
     this.faults = faults;
     this.top = top;
+    mostFiles = scheduler.oneOf(List.of(1, 2, 4));
     replacedOneIn = scheduler.oneOf(List.of(3, 20, 200));
     if (features.stripes()) {
       Programs.setAttribute(node, top, "stripe", "2x64K");
@@ -62,7 +64,7 @@ final class FileTree {
   }
 
   void work(Program program) throws InterruptedException {
-    if (current.size() < MOST_FILES || scheduler.oneIn(replacedOneIn)) {
+    if (current.size() < mostFiles || scheduler.oneIn(replacedOneIn)) {
       create(program);
     } else {
       SharedFile file = scheduler.oneOf(current);
@@ -70,7 +72,7 @@ final class FileTree {
       tolerate(program, file, () -> use(program, file, open(program, file, mayWrite), mayWrite));
     }
     List<SharedFile> full = current.stream().filter(SharedFile::isFull).toList();
-    if (current.size() > MOST_FILES || (!full.isEmpty() && scheduler.oneIn(5))) {
+    if (current.size() > mostFiles || (!full.isEmpty() && scheduler.oneIn(5))) {
       remove(program, scheduler.oneOf(full.isEmpty() ? current : full));
     }
   }
@@ -78,12 +80,12 @@ final class FileTree {
   private void create(Program program) throws InterruptedException {
     int own = program.node.membership().node().value() % directories.size();
     InodeId directory = scheduler.oneIn(4) ? top : directories.get(own);
-    int kind = scheduler.random.nextInt(3);
-    Name name = Name.of(List.of("log", "data", "locked").get(kind) + all.size());
+    Features.Load load = scheduler.oneOf(features.fileLoads());
+    Name name = Name.of("file" + all.size());
     SharedFile file =
-        kind == 0
+        load == Features.Load.APPENDS
             ? new AppendedFile(directory, name, scheduler)
-            : new OverwrittenFile(directory, name, scheduler, kind == 2);
+            : new OverwrittenFile(directory, name, scheduler, load == Features.Load.LOCKS);
     all.add(file);
     file.tell(program, "create ...");
     tolerate(
@@ -130,15 +132,13 @@ final class FileTree {
       throws InterruptedException {
     long lostLeases = program.node.membership().lostLeases();
     try (opened) {
-      for (int i = scheduler.oneOf(List.of(1, 1, 3, 30)); i > 0; i--) {
+      // Calls of a burst follow each other so soon that a host gets a write lease.
+      Duration longest = Duration.ofMillis(scheduler.oneOf(List.of(5, 600, 600, 3000)));
+      for (int i = scheduler.oneOf(List.of(0, 1, 1, 3, 30)); i > 0; i--) {
+        program.rest(scheduler.someNanos(longest.dividedBy(1000), longest));
         file.use(program, opened, mayWrite);
-        program
-            .node
-            .process()
-            .sleep(
-                Duration.ofNanos(
-                    scheduler.someNanos(Duration.ofNanos(50_000), Duration.ofMillis(600))));
       }
+      program.rest(scheduler.someNanos(Duration.ofNanos(50_000), longest));
       file.tell(program, "close");
     } catch (FsException e) {
       boolean gone = e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;

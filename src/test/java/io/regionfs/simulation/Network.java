@@ -76,6 +76,7 @@ public final class Network {
 
   private record Direction(String from, String to) {}
 
+  final Triggers triggers;
   private final Scheduler scheduler;
   private final Map<InetSocketAddress, Server> servers = new HashMap<>();
   final Map<InetSocketAddress, SimulatedListener> listeners = new HashMap<>();
@@ -88,11 +89,15 @@ public final class Network {
   /** 0: no message is lost. */
   private int losesOneIn;
 
+  /** 0: no message is much later than the others. */
+  private int delaysOneIn;
+
   /** A message that waits at a cut is lost with this chance in each {@link #HELD_FOR}. */
   private final int cutLosesOneIn;
 
   Network(Scheduler scheduler) {
     this.scheduler = scheduler;
+    this.triggers = new Triggers(scheduler);
     this.cutLosesOneIn = scheduler.oneOf(List.of(1, 20));
   }
 
@@ -169,6 +174,10 @@ public final class Network {
     return calls;
   }
 
+  void delayOneIn(int messages) {
+    delaysOneIn = messages;
+  }
+
   void loseOneIn(int messages) {
     losesOneIn = messages;
   }
@@ -197,18 +206,27 @@ public final class Network {
     return scheduler.someNanos(FASTEST, Duration.ofMillis(slow ? 900 : 1));
   }
 
-  private void send(String from, SimulatedProcess to, Runnable arrival) {
-    if (passes(from, to.host)) {
-      if (!losesPacket()) {
-        to.after(delayNanos(from, to.host), arrival);
-      }
-    } else if (!scheduler.oneIn(cutLosesOneIn)) {
-      scheduler.after(HELD_FOR.toNanos(), () -> send(from, to, arrival));
+  /** The message meets the faults that have begun until it arrives. */
+  private void send(SimulatedProcess from, SimulatedProcess to, Runnable arrival) {
+    long delay = delayNanos(from.host, to.host);
+    if (delaysOneIn != 0 && scheduler.oneIn(delaysOneIn)) {
+      delay += scheduler.someNanos(Duration.ofMillis(2), Duration.ofMillis(400));
     }
+    to.after(
+        delay,
+        () -> {
+          if (!passes(from.host, to.host)) {
+            if (!scheduler.oneIn(cutLosesOneIn)) {
+              scheduler.after(HELD_FOR.toNanos(), () -> send(from, to, arrival));
+            }
+          } else if (!losesPacket() && !(from.isDead() && scheduler.oneIn(2))) {
+            arrival.run();
+          }
+        });
   }
 
   /** The way of a request through all interceptors, the first one first, and the network. */
-  private RpcHandler route(String from, Server server) {
+  private RpcHandler route(SimulatedProcess from, Server server) {
     String to = server.process.host;
     RpcHandler route =
         (request, responder) -> send(from, server.process, () -> server.handle(request, responder));
@@ -216,7 +234,8 @@ public final class Network {
       Interceptor interceptor = interceptors.get(i);
       RpcHandler next = route;
       route =
-          (request, responder) -> interceptor.onCall(new Call(from, to, request), responder, next);
+          (request, responder) ->
+              interceptor.onCall(new Call(from.host, to, request), responder, next);
     }
     return route;
   }
@@ -241,13 +260,16 @@ public final class Network {
     }
     CompletableFuture<Reply> reply = new CompletableFuture<>();
     scheduler.story.record(caller.host, server.process.host, request);
-    route(caller.host, server)
+    Enum<?> kind = Triggers.kindOf(request);
+    triggers.onStep(kind, false, caller.host, server.process.host);
+    route(caller, server)
         .handle(
             request,
             answer -> {
               if (!server.isGone()) {
                 scheduler.story.record(server.process.host, caller.host, answer);
-                send(server.process.host, caller, () -> reply.complete(answer));
+                triggers.onStep(kind, true, caller.host, server.process.host);
+                send(server.process, caller, () -> reply.complete(answer));
               }
             });
     long end = caller.nanos() + deadline.toNanos();

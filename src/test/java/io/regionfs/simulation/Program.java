@@ -4,6 +4,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Caller;
 import io.regionfs.posix.Memory;
+import java.time.Duration;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +31,10 @@ final class Program {
       buffer = node.process().lifetimes.add("buffer", node.files().newBuffer(MOST_BYTES));
     }
     return buffer;
+  }
+
+  void rest(long nanos) throws InterruptedException {
+    node.process().sleep(Duration.ofNanos(nanos));
   }
 
   /** Writes the same number into each word. */

@@ -54,25 +54,42 @@ final class Programs implements Faults.Losses {
   void startOn(NodeHost.Node node) {
     Files made = files != null ? files : makeFiles(node);
     files = made;
+    if (features.loads().contains(Features.Load.NAMES)) {
+      useNames(node);
+    }
+    if (features.loads().contains(Features.Load.QUOTA_OF_FILES)) {
+      repeat(node, () -> made.limited.change(node));
+    }
+    if (!features.fileLoads().isEmpty()) {
+      useBytes(node, made.shared);
+    }
+  }
+
+  private void useNames(NodeHost.Node node) {
     for (int i = 0; i < ON_EACH_NODE; i++) {
       Directory[] current = {scheduler.oneOf(directories)};
       repeat(node, () -> current[0] = workIn(current[0], node));
-      Program program = new Program(node);
-      repeat(node, () -> made.shared.work(program));
     }
-    repeat(node, () -> made.limited.change(node));
     repeat(node, () -> directories.get(0).keepOpenForAWhile(node, faults));
     // The others soon need a call. This one reads from the cache for as long as that answers.
     Directory watched = directories.get(1);
     if (scheduler.oneIn(2)) {
       repeat(node, () -> watched.readValue(node));
     }
+  }
+
+  private void useBytes(NodeHost.Node node, FileTree tree) {
+    for (int i = 0; i < ON_EACH_NODE; i++) {
+      Program program = new Program(node);
+      repeat(node, () -> tree.work(program));
+    }
     if (features.moves()) {
+      int mostMillis = scheduler.oneOf(List.of(1000, 10_000));
       repeat(
           node,
           () -> {
-            node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(10_000)));
-            made.shared.changeLayout(node);
+            node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(mostMillis)));
+            tree.changeLayout(node);
           });
     }
   }

@@ -151,11 +151,13 @@ final class SimulatedConnection implements Connection {
     inFlight.add(done);
     List<SimulatedBatch.Piece> pieces = batch.pieces();
     for (SimulatedBatch.Piece piece : pieces) {
+      onStep(piece, false);
       forth.send(
           () -> {
             scheduler.story.detail(
                 () -> process.host + " > " + peer.fabric.process.host + ": " + piece);
             scheduler.story.record(piece.remote() + piece.bytes().length);
+            onStep(piece, true);
             if (isAccepted() && !piece.carryOutAt(peer.fabric)) {
               reset(Reason.REMOTE_ACCESS);
               peer.drop(this);
@@ -172,6 +174,10 @@ final class SimulatedConnection implements Connection {
                 });
           }
         });
+  }
+
+  private void onStep(SimulatedBatch.Piece piece, boolean arrived) {
+    fabric.network.triggers.onStep(piece.kind(), arrived, process.host, peer.fabric.process.host);
   }
 
   @Override

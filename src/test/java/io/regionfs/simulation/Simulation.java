@@ -33,6 +33,10 @@ final class Simulation {
     features = Features.of(scheduler);
     faults = new Faults(cluster);
     programs = new Programs(cluster, features, faults);
+    // A node can die before its backups have a change. The histories tell if that call had
+    // returned.
+    cluster.allowErrors(
+        "directories were released, so a change", "The files that these changes made");
     scheduler.story.tell("", features + ", " + cluster.device);
     for (int i = 0; i < features.nodes(); i++) {
       List<String> options = scheduler.oneIn(5) ? List.of("dirsync") : List.of();
