@@ -3,6 +3,7 @@ package io.regionfs.simulation;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
@@ -38,6 +39,7 @@ final class Faults {
   private final List<Kind> kinds = new ArrayList<>();
   private final List<Runnable> cures = new ArrayList<>();
   private final Duration longestPause;
+  private CompletableFuture<Void> nextChange = new CompletableFuture<>();
   private boolean over;
   private long curedAt = Long.MIN_VALUE / 2;
   private boolean killed;
@@ -132,6 +134,20 @@ final class Faults {
     scheduler.after(AFTERMATH.toNanos(), () -> powerless = false);
   }
 
+  /** A program's pause. It may end early when a fault begins or ends, which matters most. */
+  void rest(SimulatedProcess process, long nanos) throws InterruptedException {
+    if (process.await(nextChange, Duration.ofNanos(nanos))) {
+      process.sleep(
+          Duration.ofNanos(scheduler.someNanos(Duration.ofNanos(10_000), Duration.ofMillis(500))));
+    }
+  }
+
+  private void onChange(String what) {
+    scheduler.story.tell("", what);
+    nextChange.complete(null);
+    nextChange = new CompletableFuture<>();
+  }
+
   /** No call fails unless a host has lost its process or its lease. */
   boolean mayFailCallsSince(long begin) {
     return (killed || consensus.expiries() > 0) && isHurtSince(begin);
@@ -198,10 +214,10 @@ final class Faults {
   }
 
   private void lasting(String fault, Runnable cure) {
-    scheduler.story.tell("", fault);
+    onChange(fault);
     Runnable end =
         () -> {
-          scheduler.story.tell("", "over: " + fault);
+          onChange("over: " + fault);
           curedAt = scheduler.now();
           cure.run();
         };

@@ -135,10 +135,10 @@ final class FileTree {
       // Calls of a burst follow each other so soon that a host gets a write lease.
       Duration longest = Duration.ofMillis(scheduler.oneOf(List.of(5, 600, 600, 3000)));
       for (int i = scheduler.oneOf(List.of(0, 1, 1, 3, 30)); i > 0; i--) {
-        program.rest(scheduler.someNanos(longest.dividedBy(1000), longest));
+        faults.rest(program.node.process(), scheduler.someNanos(longest.dividedBy(1000), longest));
         file.use(program, opened, mayWrite);
       }
-      program.rest(scheduler.someNanos(Duration.ofNanos(50_000), longest));
+      faults.rest(program.node.process(), scheduler.someNanos(Duration.ofNanos(50_000), longest));
       file.tell(program, "close");
     } catch (FsException e) {
       boolean gone = e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;

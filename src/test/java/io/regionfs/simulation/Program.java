@@ -4,7 +4,6 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Caller;
 import io.regionfs.posix.Memory;
-import java.time.Duration;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -31,10 +30,6 @@ final class Program {
       buffer = node.process().lifetimes.add("buffer", node.files().newBuffer(MOST_BYTES));
     }
     return buffer;
-  }
-
-  void rest(long nanos) throws InterruptedException {
-    node.process().sleep(Duration.ofNanos(nanos));
   }
 
   /** Writes the same number into each word. */

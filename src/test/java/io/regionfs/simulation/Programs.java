@@ -148,8 +148,9 @@ final class Programs implements Faults.Losses {
         () -> {
           while (!ending) {
             step.take();
-            Duration most = Duration.ofMillis(scheduler.oneIn(50) ? 8000 : 400);
-            node.process().sleep(Duration.ofNanos(scheduler.someNanos(Duration.ofMillis(1), most)));
+            // The cluster's rate of calls does not grow with its size.
+            Duration most = Duration.ofMillis(scheduler.oneIn(50) ? 8000 : 400L * features.nodes());
+            faults.rest(node.process(), scheduler.someNanos(Duration.ofMillis(2), most));
           }
         });
   }
