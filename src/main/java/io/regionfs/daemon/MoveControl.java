@@ -25,7 +25,6 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.Environment;
-import io.regionfs.threads.SystemEnvironment;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
@@ -180,7 +179,7 @@ final class MoveControl {
             : 0;
     return (emptied != 0
             ? Optional.of(new NodeId(emptied))
-            : placer.forMove(SystemEnvironment.ofProcess().random(), file.layout(), from, share))
+            : placer.forMove(environment.random(), file.layout(), from, share))
         .flatMap(id -> lenders.stream().filter(node -> node.id().equals(id)).findAny())
         .orElse(null);
   }

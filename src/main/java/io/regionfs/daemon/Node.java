@@ -148,10 +148,6 @@ public final class Node implements ServingProcess {
     }
   }
 
-  Ports ports() {
-    return Objects.requireNonNull(ports);
-  }
-
   NodeCore core() {
     return Objects.requireNonNull(core);
   }

@@ -1,32 +1,32 @@
 package io.regionfs.daemon;
 
 import static io.regionfs.daemon.ModelFile.CALLER;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import java.nio.file.Path;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Replicated files that nobody has opened for writing. */
 class EmptyReplicatedFileTest {
   private static final int O_RDONLY = 0;
-  private static final List<String> OPTIONS = List.of("nopassthrough");
 
   private static void replicate(FileSystem files, InodeId inode) {
     files.setXattr(inode, "user.regionfs.replicas".getBytes(UTF_8), new byte[] {'2'}, 0, CALLER);
   }
 
   @Test
-  void theyCanBeWrittenAfterTheLossOfTheirHome(@TempDir Path state) throws Exception {
-    try (InProcessCluster cluster = new InProcessCluster()) {
-      Host home = cluster.add(state, 16 << 20, OPTIONS);
-      Host other = cluster.add(state, 16 << 20, OPTIONS);
+  void theyCanBeWrittenAfterTheLossOfTheirHome() throws Exception {
+    try (SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO)) {
+      NodeHost home = cluster.add(16 << 20);
+      NodeHost other = cluster.add(16 << 20);
       FileSystem files = home.files();
       InodeId directory = files.makeDirectory(InodeId.ROOT, Name.of("d"), 0777, CALLER).inode();
       InodeId later = files.makeFile(directory, Name.of("later"), 0666, CALLER).inode();
@@ -39,13 +39,14 @@ class EmptyReplicatedFileTest {
       for (InodeId inode : all) {
         cluster.eventually(
             () ->
-                assertThat(cluster.metadata().attributes(inode).layout().part(0).inSync())
+                assertThat(
+                        cluster.operator().metadata().attributes(inode).layout().part(0).inSync())
                     .containsExactly(other.id()));
       }
 
       home.kill();
       home.loseMemory();
-      cluster.endLease(home);
+      cluster.awaitLeaseEnd(home);
 
       for (InodeId inode : all) {
         ModelFile file = new ModelFile(inode, new ModelFile.Place(directory, Name.of("unused")));

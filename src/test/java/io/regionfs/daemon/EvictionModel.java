@@ -7,21 +7,20 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.QuotaMessages;
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.daemon.ModelFile.Place;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import java.nio.file.Path;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
-import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
  * The steps of {@link LayoutModelTest} in a directory that evicts. No write may fail. A file there
@@ -37,9 +36,8 @@ final class EvictionModel {
   /** So that the files which stay leave room at every host. */
   private static final int MOST_KEPT = 5;
 
-  private final InProcessCluster cluster;
+  private final SimulatedCluster cluster;
   private final SplittableRandom random;
-  private final List<String> steps = new CopyOnWriteArrayList<>();
   private final List<ModelFile> cached = new ArrayList<>();
 
   /** The files that have to stay, with what makes each evictable again. */
@@ -47,16 +45,14 @@ final class EvictionModel {
 
   private final InodeId cache;
   private final InodeId exempt;
-  private Host here;
+  private NodeHost here;
   private int names;
 
-  EvictionModel(InProcessCluster cluster, Path directory, long seed) throws Exception {
+  EvictionModel(SimulatedCluster cluster, long seed) {
     this.cluster = cluster;
     random = new SplittableRandom(seed);
     LayoutModel.Setting setting = LayoutModel.Setting.of(seed);
-    for (int i = 0; i < HOSTS; i++) {
-      var unused = cluster.add(directory, MEMORY_BYTES, List.of("nopassthrough"));
-    }
+    cluster.addAll(HOSTS, MEMORY_BYTES);
     here = cluster.running().get(0);
     cache = here.files().makeDirectory(InodeId.ROOT, Name.of("cache"), 0777, CALLER).inode();
     exempt = here.files().makeDirectory(cache, Name.of("exempt"), 0777, CALLER).inode();
@@ -70,12 +66,8 @@ final class EvictionModel {
     }
     if (setting.quota()) {
       var limits = new QuotaMessages.SetLimits(20L, QUOTA_BYTES, null, cache.value());
-      assertThat(cluster.quotas().set(limits).unaware()).isEmpty();
+      assertThat(cluster.operator().quotas().set(limits).unaware()).isEmpty();
     }
-  }
-
-  List<String> steps() {
-    return steps;
   }
 
   private void set(InodeId inode, String name, String value) {
@@ -88,7 +80,7 @@ final class EvictionModel {
     return choices.get(random.nextInt(choices.size()));
   }
 
-  void step() throws Exception {
+  void step() {
     here = any(cluster.running());
     int choice = random.nextInt(100);
     if (choice < 55 || cached.isEmpty()) {
@@ -110,7 +102,7 @@ final class EvictionModel {
     Place place = new Place(cache, Name.of("f" + names++));
     byte[] bytes = new byte[1 + random.nextInt(MOST_FILE_BYTES)];
     random.nextBytes(bytes);
-    steps.add(here + ": create " + place.name() + ", " + bytes.length + " bytes");
+    cluster.tell(here + ": create " + place.name() + ", " + bytes.length + " bytes");
     FileSystem.Created created = here.files().create(cache, place.name(), 0666, O_RDWR, CALLER);
     ModelFile file = new ModelFile(created.attributes().inode(), place);
     file.descriptors.put(here, created.file());
@@ -122,7 +114,7 @@ final class EvictionModel {
   }
 
   private void unlessEvicted(ModelFile file, String what, Runnable call) {
-    steps.add(here + ": " + what + " " + file);
+    cluster.tell(here + ": " + what + " " + file);
     try {
       call.run();
     } catch (FsException e) {
@@ -148,7 +140,7 @@ final class EvictionModel {
 
   /** Returns what undoes it. */
   private Runnable keep(ModelFile file, int way) {
-    Host host = here;
+    NodeHost host = here;
     Name name = Objects.requireNonNull(file.place).name();
     switch (way) {
       case 0 -> {
@@ -176,24 +168,24 @@ final class EvictionModel {
   }
 
   private void release(ModelFile file) {
-    steps.add(here + ": release " + file);
+    cluster.tell(here + ": release " + file);
     Objects.requireNonNull(kept.remove(file)).run();
     cached.add(file);
   }
 
-  private void losePower() throws Exception {
-    Host victim = here;
+  private void losePower() {
+    NodeHost victim = here;
     here = any(cluster.running().stream().filter(host -> !host.equals(victim)).toList());
     List.copyOf(kept.keySet()).forEach(this::release);
     cluster.running().forEach(host -> host.files().sync());
-    var unused = cluster.metadata().attributes(exempt); // recalls it
-    steps.add(victim + " loses power");
+    var unused = cluster.operator().metadata().attributes(exempt); // recalls it
+    cluster.tell(victim + " loses power");
     victim.kill();
     victim.loseMemory();
     if (random.nextBoolean()) {
-      cluster.endLease(victim);
+      cluster.awaitLeaseEnd(victim);
     }
-    victim.start();
+    cluster.startAgain(victim);
     checkAll();
   }
 
@@ -204,14 +196,16 @@ final class EvictionModel {
   }
 
   /** Files were evicted, and no host keeps anything of them. */
-  void finish() throws InterruptedException {
+  void finish() {
     List.copyOf(kept.keySet()).forEach(this::release);
     checkAll();
-    assertThat(cluster.metadata().evictingDirectories().get(0).getEvicted()).isPositive();
+    assertThat(cluster.operator().metadata().evictingDirectories().get(0).getEvicted())
+        .isPositive();
     set(cache, "ttl", "1s");
-    for (Host host : cluster.running()) {
+    for (NodeHost host : cluster.running()) {
       cluster.eventually(
-          () -> assertThat(host.memory().allocatedBytes()).as("memory of %s", host).isZero());
+          () ->
+              assertThat(host.lent().status().allocatedBytes()).as("memory of %s", host).isZero());
     }
   }
 }

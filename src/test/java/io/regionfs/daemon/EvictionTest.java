@@ -3,15 +3,15 @@ package io.regionfs.daemon;
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDONLY;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
+import static io.regionfs.daemon.ModelFiles.assertFails;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.admin.QuotaMessages;
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.data.Region;
 import io.regionfs.fs.FileSystem;
-import io.regionfs.metaserver.ClockedService;
+import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
@@ -19,51 +19,47 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.proto.EvictingDirectory;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
-import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
-import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Directories that evict, with real nodes. {@code EvictCommandTest} has the rules. */
-@Timeout(120)
 @SuppressWarnings("MustBeClosedChecker") // some files stay open until their node ends
 class EvictionTest {
   private static final int MEMORY_BYTES = 4 << 20;
   private static final int FILE_BYTES = 128 << 10;
   private static final int FILES_PER_HOST = MEMORY_BYTES / FILE_BYTES;
 
-  private final InProcessCluster cluster = new InProcessCluster();
-  private Host alpha;
-  private Host beta;
+  private final SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO);
+  private final Operator operator = cluster.operator();
+  private NodeHost alpha;
+  private NodeHost beta;
   private InodeId cache;
-  private final AtomicInteger names = new AtomicInteger();
+  private int names;
 
   EvictionTest() throws IOException {}
 
   @BeforeEach
-  void makeCache(@TempDir Path directory) throws Exception {
-    alpha = cluster.add(directory, MEMORY_BYTES, List.of("nopassthrough"));
-    beta = cluster.add(directory, MEMORY_BYTES, List.of("nopassthrough"));
+  void makeCache() {
+    alpha = cluster.add(MEMORY_BYTES);
+    beta = cluster.add(MEMORY_BYTES);
     cache = directory(InodeId.ROOT, "cache");
     set(cache, "evict", "LRU\n");
   }
 
   @AfterEach
-  void close() {
+  void close() throws IOException {
     cluster.close();
   }
 
@@ -80,19 +76,19 @@ class EvictionTest {
 
   private void limit(long files, long bytes) {
     assertThat(
-            cluster
+            operator
                 .quotas()
                 .set(new QuotaMessages.SetLimits(files, bytes, null, cache.value()))
                 .unaware())
         .isEmpty();
   }
 
-  private ModelFile write(Host host, InodeId directory) {
+  private ModelFile write(NodeHost host, InodeId directory) {
     return write(host, directory, FILE_BYTES);
   }
 
-  private ModelFile write(Host host, InodeId directory, int size) {
-    ModelFile.Place place = new ModelFile.Place(directory, Name.of("f" + names.getAndIncrement()));
+  private ModelFile write(NodeHost host, InodeId directory, int size) {
+    ModelFile.Place place = new ModelFile.Place(directory, Name.of("f" + names++));
     FileSystem.Created created = host.files().create(directory, place.name(), 0666, O_RDWR, CALLER);
     ModelFile file = new ModelFile(created.attributes().inode(), place);
     file.descriptors.put(host, created.file());
@@ -109,27 +105,22 @@ class EvictionTest {
     return file;
   }
 
-  private List<ModelFile> writeMany(Host host, InodeId directory, int count) {
+  private List<ModelFile> writeMany(NodeHost host, InodeId directory, int count) {
     return IntStream.range(0, count).mapToObj(i -> write(host, directory)).toList();
   }
 
   /** Opens nothing, and leaves no lease. */
   private boolean exists(ModelFile file) {
     try {
-      return cluster.metadata().attributes(file.inode).links() > 0;
+      return operator.metadata().attributes(file.inode).links() > 0;
     } catch (FsException e) {
       assertThat(e.errno()).isEqualTo(Errno.ENOENT);
       return false;
     }
   }
 
-  private static void assertFails(Errno errno, ThrowingCallable call) {
-    assertThatThrownBy(call)
-        .isInstanceOfSatisfying(FsException.class, e -> assertThat(e.errno()).isEqualTo(errno));
-  }
-
   private EvictingDirectory counts() {
-    return cluster.metadata().evictingDirectories().get(0);
+    return operator.metadata().evictingDirectories().get(0);
   }
 
   @Test
@@ -156,7 +147,7 @@ class EvictionTest {
   }
 
   @Test
-  void anOpenUnderALeaseCountsAtOnce() throws InterruptedException {
+  void anOpenUnderALeaseCountsAtOnce() {
     limit(4, 0);
     List<ModelFile> files = writeMany(alpha, cache, 4);
     files.get(0).check(beta);
@@ -168,7 +159,7 @@ class EvictionTest {
   }
 
   @Test
-  void aWriteCountsAsAUse() throws InterruptedException {
+  void aWriteCountsAsAUse() {
     limit(3, 0);
     ModelFile slow = write(alpha, cache);
     slow.descriptors.put(alpha, alpha.files().open(slow.inode, O_RDWR, CALLER));
@@ -176,7 +167,7 @@ class EvictionTest {
     slow.write(alpha, 0, new byte[1], false);
     slow.close(alpha);
     cluster.eventually(
-        () -> assertThat(cluster.metadata().attributes(slow.inode).atHome()).isFalse());
+        () -> assertThat(operator.metadata().attributes(slow.inode).atHome()).isFalse());
 
     write(alpha, cache);
 
@@ -201,13 +192,12 @@ class EvictionTest {
   }
 
   @Test
-  void writersOfSeveralHostsShareAQuota() throws Exception {
+  void writersOfSeveralHostsShareAQuota() {
     limit(0, 8 * FILE_BYTES);
     InodeId other = directory(cache, "other");
-    FutureTask<List<ModelFile>> second = new FutureTask<>(() -> writeMany(beta, other, 30));
-    DaemonThreads.start(second, "second-writer");
+    var second = cluster.inBackground(() -> writeMany(beta, other, 30));
     var unused = writeMany(alpha, cache, 30);
-    assertThat(second.get()).hasSize(30);
+    assertThat(cluster.join(second)).hasSize(30);
 
     ModelFile moved = write(alpha, InodeId.ROOT, 4 * FILE_BYTES);
     alpha
@@ -216,7 +206,7 @@ class EvictionTest {
             InodeId.ROOT, Objects.requireNonNull(moved.place).name(), cache, Name.of("moved"), 0);
 
     assertThat(exists(moved)).isTrue();
-    assertThat(cluster.quotas().check(new QuotaMessages.Check(false)).right()).isTrue();
+    assertThat(operator.checkQuotas().right()).isTrue();
   }
 
   @Test
@@ -230,21 +220,21 @@ class EvictionTest {
                 O_RDWR,
                 open -> open.allocate(FallocateMode.ALLOCATE, 0, 100L * MEMORY_BYTES));
 
-    assertFails(Errno.ENOSPC, allocate::run);
+    assertFails(Errno.ENOSPC, allocate);
     limit(0, 8 * FILE_BYTES);
-    assertFails(Errno.EDQUOT, allocate::run);
+    assertFails(Errno.EDQUOT, allocate);
     assertThat(files).allMatch(this::exists);
   }
 
   @Test
-  void takingTheReserveEvictsFilesBeforeAWriterHasToWait() throws InterruptedException {
+  void takingTheReserveEvictsFilesBeforeAWriterHasToWait() {
     var unused = writeMany(beta, InodeId.ROOT, FILES_PER_HOST * 29 / 32);
     List<ModelFile> old = writeMany(alpha, cache, FILES_PER_HOST / 4);
     assertThat(old).allMatch(this::exists);
 
     InodeId inode = new InodeId(Long.MAX_VALUE); // no file, so only the reserve can ask for room
-    try (Region region = alpha.core().lent().open(inode, alpha.id(), true)) {
-      region.allocate(FallocateMode.ALLOCATE, 0, alpha.core().lent().freeBytes() - 4096);
+    try (Region region = alpha.lent().open(inode, alpha.id(), true)) {
+      region.allocate(FallocateMode.ALLOCATE, 0, alpha.lent().freeBytes() - 4096);
 
       cluster.eventually(() -> assertThat(exists(old.get(0))).isFalse());
     }
@@ -271,7 +261,7 @@ class EvictionTest {
 
   @ParameterizedTest
   @ValueSource(ints = {MEMORY_BYTES / 2, MEMORY_BYTES - FILE_BYTES})
-  void theCacheGivesWayToABackup(int bytes) throws InterruptedException {
+  void theCacheGivesWayToABackup(int bytes) {
     ModelFile large = write(alpha, InodeId.ROOT, bytes);
     var unused = writeMany(beta, cache, 2 * FILES_PER_HOST);
 
@@ -279,31 +269,30 @@ class EvictionTest {
 
     cluster.eventually(
         () ->
-            assertThat(cluster.metadata().attributes(large.inode).layout().part(0).inSync())
+            assertThat(operator.metadata().attributes(large.inode).layout().part(0).inSync())
                 .containsExactly(beta.id()));
   }
 
   @Test
-  void directoriesThatWereDelegatedAreRecalled() throws InterruptedException {
+  void directoriesThatWereDelegatedAreRecalled() {
     InodeId later = directory(InodeId.ROOT, "later");
     InodeId below = directory(later, "below");
     List<ModelFile> old = writeMany(alpha, below, FILES_PER_HOST / 2);
     set(later, "evict", "lru");
     cluster.eventually(
         () ->
-            assertThat(cluster.metadata().evictingDirectories())
+            assertThat(operator.metadata().evictingDirectories())
                 .anyMatch(counts -> counts.getFiles() == old.size()));
 
     // New files spill over to the other host until a renewal has said where the oldest are.
-    cluster.eventually(
-        () -> {
-          var unused = writeMany(alpha, below, 4 * FILES_PER_HOST);
-          assertThat(old).noneMatch(this::exists);
-        });
+    cluster.awaitRenewals();
+    var unused = writeMany(alpha, below, 4 * FILES_PER_HOST);
+
+    assertThat(old).noneMatch(this::exists);
   }
 
   @Test
-  void filesExpireUnlessOpenOrPinned() throws InterruptedException {
+  void filesExpireUnlessOpenOrPinned() {
     ModelFile pinned = write(alpha, cache);
     set(pinned.inode, "pinned", "yes");
     ModelFile open = write(alpha, cache);
@@ -318,11 +307,11 @@ class EvictionTest {
     open.close(beta);
     set(pinned.inode, "pinned", "0");
     cluster.eventually(() -> assertThat(counts().getExpired()).isEqualTo(3));
-    cluster.eventually(() -> assertThat(alpha.memory().allocatedBytes()).isZero());
+    cluster.eventually(() -> assertThat(alpha.lent().status().allocatedBytes()).isZero());
   }
 
   @Test
-  void filesOfALostHostVanishUnlessTheyHaveCopies() throws InterruptedException {
+  void filesOfALostHostVanishUnlessTheyHaveCopies() {
     ModelFile outside = write(beta, InodeId.ROOT);
     ModelFile lost = write(beta, cache);
     ModelFile open = write(beta, cache);
@@ -333,14 +322,14 @@ class EvictionTest {
     ModelFile copied = write(beta, cache);
     cluster.eventually(
         () ->
-            assertThat(cluster.metadata().attributes(copied.inode).layout().part(0).inSync())
+            assertThat(operator.metadata().attributes(copied.inode).layout().part(0).inSync())
                 .isNotEmpty());
 
     beta.kill();
-    cluster.endLease(beta);
+    cluster.awaitLeaseEnd(beta);
 
     cluster.eventually(() -> assertThat(counts().getLost()).isEqualTo(2));
-    cluster.advanceClock(ClockedService.LEASE);
+    cluster.pass(MetadataOptions.DEFAULT_LEASE);
     assertThat(exists(lost)).isFalse();
     assertFails(Errno.ENOENT, () -> open.read(alpha, 0, 1));
     assertFails(Errno.EIO, () -> outside.read(alpha, 0, 1));
@@ -349,14 +338,14 @@ class EvictionTest {
   }
 
   @Test
-  void filesVanishWhenTheirHostReturnsWithoutThem() throws Exception {
+  void filesVanishWhenTheirHostReturnsWithoutThem() {
     ModelFile kept = write(alpha, cache);
     ModelFile lost = write(beta, cache);
     beta.files().sync();
 
     beta.kill();
     beta.loseMemory();
-    beta.start();
+    cluster.startAgain(beta);
 
     assertThat(exists(lost)).isFalse();
     kept.check(beta);

@@ -3,40 +3,39 @@ package io.regionfs.daemon;
 import static io.regionfs.daemon.FileImage.PAGE;
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
-import java.nio.file.Path;
-import java.util.List;
+import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** The memory and size of files, in cases that {@link LayoutModelTest} meets only by chance. */
 class FileMemoryTest {
   private static final int MEMORY_BYTES = 2 << 20;
-  private static final List<String> OPTIONS = List.of("nopassthrough", "dirsync");
 
-  private final InProcessCluster cluster = new InProcessCluster();
-  private Host home;
-  private Host other;
+  private final SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO);
+  private NodeHost home;
+  private NodeHost other;
   private ModelFile file;
 
   FileMemoryTest() throws IOException {}
 
   @BeforeEach
-  void makeFile(@TempDir Path directory) throws Exception {
-    home = cluster.add(directory, MEMORY_BYTES, OPTIONS);
-    other = cluster.add(directory, MEMORY_BYTES, OPTIONS);
+  void makeFile() {
+    home = cluster.add(MEMORY_BYTES, "dirsync");
+    other = cluster.add(MEMORY_BYTES, "dirsync");
     file = make("f");
   }
 
@@ -57,7 +56,7 @@ class FileMemoryTest {
   }
 
   @AfterEach
-  void close() {
+  void close() throws IOException {
     cluster.close();
   }
 
@@ -65,21 +64,21 @@ class FileMemoryTest {
   void aWriteBeyondTheEndLeavesTheWholeGapAHole() {
     file.write(other, 8 * PAGE, new byte[] {4}, false);
 
-    assertThat(home.memory().allocatedBytes()).isEqualTo(2 * PAGE);
+    assertThat(home.lent().status().allocatedBytes()).isEqualTo(2 * PAGE);
   }
 
   @Test
-  void reservedMemoryBeyondTheEndMovesWithTheFile() throws InterruptedException {
+  void reservedMemoryBeyondTheEndMovesWithTheFile() {
     file.use(home, O_RDWR, open -> open.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, 8 * PAGE, PAGE));
 
-    assertThat(cluster.move(file.inode, home, other)).isEmpty();
+    assertThat(cluster.operator().move(file.inode, home, other)).isEmpty();
 
-    assertThat(other.memory().allocatedBytes()).isEqualTo(2 * PAGE);
+    assertThat(other.lent().status().allocatedBytes()).isEqualTo(2 * PAGE);
     assertThat(other.files().attributes(file.inode).size()).isEqualTo(3);
   }
 
   @Test
-  void aWriteOverStripesThatFindsNoMemoryKeepsNone() throws InterruptedException {
+  void aWriteOverStripesThatFindsNoMemoryKeepsNone() {
     ModelFile striped = makeStriped();
     int filled = MEMORY_BYTES - 8 * PAGE;
     file.use(home, O_RDWR, open -> open.allocate(FallocateMode.ALLOCATE, 0, filled));
@@ -89,14 +88,14 @@ class FileMemoryTest {
             FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC));
 
     assertThat(striped.read(other, 0, PAGE)).containsExactly(1, 2, 3);
-    cluster.eventually(() -> assertThat(other.memory().allocatedBytes()).isZero());
+    cluster.eventually(() -> assertThat(other.lent().status().allocatedBytes()).isZero());
   }
 
   @Test
-  void aStripedFileShowsItsSizeWhileAnotherPartIsAway() throws InterruptedException {
+  void aStripedFileShowsItsSizeWhileAnotherPartIsAway() {
     ModelFile striped = makeStriped();
     other.kill();
-    cluster.endLease(other);
+    cluster.awaitLeaseEnd(other);
 
     striped.write(home, 3, new byte[] {4}, false);
 

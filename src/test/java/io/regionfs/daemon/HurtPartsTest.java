@@ -3,40 +3,41 @@ package io.regionfs.daemon;
 import static io.regionfs.daemon.FileImage.PAGE;
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.admin.FileMessages;
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
-import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** A file of two stripes that loses its second part, or its writer. */
 class HurtPartsTest {
   private static final int MEMORY_BYTES = 2 << 20;
   private static final int STRIPE = 64 << 10;
-  private static final List<String> OPTIONS = List.of("nopassthrough", "dirsync");
 
-  private final InProcessCluster cluster = new InProcessCluster();
-  private Host home;
-  private Host second;
+  private final SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO);
+  private final Operator operator = cluster.operator();
+  private NodeHost home;
+  private NodeHost second;
   private ModelFile file;
 
   HurtPartsTest() throws IOException {}
 
   @BeforeEach
-  void makeFile(@TempDir Path directory) throws Exception {
-    home = cluster.add(directory, MEMORY_BYTES, OPTIONS);
-    second = cluster.add(directory, MEMORY_BYTES, OPTIONS);
+  void makeFile() {
+    home = cluster.add(MEMORY_BYTES, "dirsync");
+    second = cluster.add(MEMORY_BYTES, "dirsync");
     byte[] attribute = "user.regionfs.stripe".getBytes(UTF_8);
     home.files().setXattr(InodeId.ROOT, attribute, "2x64K".getBytes(UTF_8), 0, CALLER);
     ModelFile.Place place = new ModelFile.Place(InodeId.ROOT, Name.of("f"));
@@ -48,17 +49,17 @@ class HurtPartsTest {
   }
 
   @AfterEach
-  void close() {
+  void close() throws IOException {
     cluster.close();
   }
 
   private List<Integer> emptyParts() {
     var root = new FileMessages.ListDirectories(List.of(InodeId.ROOT.value()), 0, List.of());
-    return cluster.tree().list(root).entries().get(0).emptyParts();
+    return operator.tree().list(root).entries().get(0).emptyParts();
   }
 
   @Test
-  void aPartIsEmptyOnlyIfTheSizeIsCertainAndEndsBeforeIt() throws Exception {
+  void aPartIsEmptyOnlyIfTheSizeIsCertainAndEndsBeforeIt() {
     file.write(home, STRIPE - 1, new byte[1], false);
     cluster.eventually(() -> assertThat(emptyParts()).containsExactly(1));
 
@@ -74,12 +75,12 @@ class HurtPartsTest {
   }
 
   @Test
-  void aMoveReportsOnlyTheBytesOfItsPart(@TempDir Path directory) throws Exception {
+  void aMoveReportsOnlyTheBytesOfItsPart() throws Exception {
     file.write(home, 0, new byte[3 * STRIPE + 5], false);
-    Host third = cluster.add(directory, MEMORY_BYTES, OPTIONS);
+    NodeHost third = cluster.add(MEMORY_BYTES, "dirsync");
 
-    var first = cluster.reportsOfMove(file.inode, home, third);
-    var other = cluster.reportsOfMove(file.inode, second, home);
+    var first = operator.move(file.inode, home.id(), third.name);
+    var other = operator.move(file.inode, second.id(), home.name);
 
     assertThat(first.get(0).onePart()).isTrue();
     assertThat(first.get(first.size() - 1).size()).isEqualTo(2 * STRIPE);
@@ -87,24 +88,24 @@ class HurtPartsTest {
   }
 
   @Test
-  void theSizeOfAFileWhoseHomeIsLostWhileItIsWrittenHasNoLease() throws Exception {
+  void theSizeOfAFileWhoseHomeIsLostWhileItIsWrittenHasNoLease() {
     file.descriptors.put(second, second.files().open(file.inode, O_RDWR, CALLER));
     file.write(second, 3, new byte[1], false);
     assertThat(second.files().attributes(file.inode).size()).isEqualTo(4);
     assertThat(second.files().isSizeOutdated(file.inode)).isFalse();
     home.stop();
     home.loseMemory();
-    home.start();
+    cluster.startAgain(home);
     assertThat(second.files().attributes(file.inode).size()).isEqualTo(3);
     assertThat(second.files().isSizeOutdated(file.inode)).isTrue();
     assertThat(second.files().leasedNanos(file.inode)).isZero();
   }
 
   @Test
-  void checkPassesOverAFileThatIsRemovedMeanwhile() throws Exception {
+  void checkPassesOverAFileThatIsRemovedMeanwhile() {
     home.files().unlink(InodeId.ROOT, Name.of("f"));
-    cluster.eventually(() -> assertThat(second.memory().regions()).isZero());
-    assertThat(cluster.differentBackups(file.inode)).isZero();
+    cluster.eventually(() -> assertThat(second.lent().status().regions()).isZero());
+    assertThat(operator.differentBackups(file.inode)).isZero();
   }
 
   @Test
@@ -117,25 +118,25 @@ class HurtPartsTest {
   }
 
   @Test
-  void theHostThatHasLostItsPartReadsTheOther() throws Exception {
+  void theHostThatHasLostItsPartReadsTheOther() {
     second.stop();
     second.loseMemory();
-    second.start();
+    cluster.startAgain(second);
 
     assertThat(file.read(second, 0, PAGE)).containsExactly(1, 2, 3);
   }
 
   @Test
-  void theMemoryOfAllPartsCountsWhenTheWriterHasDied(@TempDir Path directory) throws Exception {
-    Host writer = cluster.add(directory, MEMORY_BYTES, OPTIONS);
+  void theMemoryOfAllPartsCountsWhenTheWriterHasDied() {
+    NodeHost writer = cluster.add(MEMORY_BYTES, "dirsync");
     file.descriptors.put(writer, writer.files().open(file.inode, O_RDWR, CALLER));
     file.use(writer, O_RDWR, open -> open.allocate(FallocateMode.ALLOCATE, 0, 4 * STRIPE));
 
     writer.kill();
-    cluster.endLease(writer);
+    cluster.awaitLeaseEnd(writer);
 
     cluster.eventually(
-        () -> assertThat(cluster.metadata().attributes(file.inode).atHome()).isFalse());
+        () -> assertThat(operator.metadata().attributes(file.inode).atHome()).isFalse());
     assertThat(home.files().attributes(file.inode).allocatedBytes()).isEqualTo(4 * STRIPE);
   }
 }

@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.errorprone.annotations.FormatMethod;
 import io.regionfs.admin.QuotaMessages;
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.daemon.ModelFile.Place;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Errno;
@@ -19,11 +18,11 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
-import java.nio.file.Path;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
@@ -50,10 +49,9 @@ final class LayoutModel {
     }
   }
 
-  private final InProcessCluster cluster;
+  private final SimulatedCluster cluster;
   private final Setting setting;
   private final SplittableRandom seeds;
-  private final List<String> steps = new CopyOnWriteArrayList<>();
   private final List<ModelFile> files = new ArrayList<>();
   private final List<InodeId> directories = new ArrayList<>();
   private final InodeId top;
@@ -62,25 +60,22 @@ final class LayoutModel {
   private SplittableRandom random;
 
   /** Where the program runs. It seldom changes, so directories stay delegated for a while. */
-  private Host here;
+  private NodeHost here;
 
   /** The host whose node and lease have ended. */
-  private @Nullable Host away;
+  private @Nullable NodeHost away;
 
   private int names;
 
-  LayoutModel(InProcessCluster cluster, Path directory, long seed) throws Exception {
+  LayoutModel(SimulatedCluster cluster, long seed) {
     this.cluster = cluster;
     setting = Setting.of(seed);
     seeds = new SplittableRandom(seed);
     random = seeds.split();
-    for (int i = 0; i < HOSTS; i++) {
-      var unused =
-          cluster.add(
-              directory,
-              setting.scarce ? SCARCE_BYTES : AMPLE_BYTES,
-              setting.delegation ? List.of("nopassthrough") : List.of("nopassthrough", "dirsync"));
-    }
+    cluster.addAll(
+        HOSTS,
+        setting.scarce ? SCARCE_BYTES : AMPLE_BYTES,
+        setting.delegation ? new String[0] : new String[] {"dirsync"});
     here = cluster.running().get(0);
     top = here.files().makeDirectory(InodeId.ROOT, Name.of("top"), 0777, CALLER).inode();
     if (setting.copies) {
@@ -92,25 +87,21 @@ final class LayoutModel {
     here.files().sync();
     if (setting.quota) {
       var limits = new QuotaMessages.SetLimits(1000L, QUOTA_BYTES, null, top.value());
-      assertThat(cluster.quotas().set(limits).unaware()).isEmpty();
+      assertThat(cluster.operator().quotas().set(limits).unaware()).isEmpty();
     }
     directories.add(top);
   }
 
-  List<String> steps() {
-    return steps;
-  }
-
   @FormatMethod
   private void note(String format, Object... arguments) {
-    steps.add(here + ": " + String.format(format, arguments));
+    cluster.tell(here + ": " + String.format(format, arguments));
   }
 
   private void noteOutcome(Object outcome) {
-    steps.set(steps.size() - 1, steps.get(steps.size() - 1) + " -> " + outcome);
+    cluster.tell("  -> " + outcome);
   }
 
-  void step() throws Exception {
+  void step() {
     random = seeds.split();
     if (random.nextInt(4) == 0) {
       here = any(cluster.running());
@@ -137,7 +128,7 @@ final class LayoutModel {
     return choices.get((int) (random.nextDouble() * choices.size()));
   }
 
-  private List<ModelFile> usable(Host host) {
+  private List<ModelFile> usable(NodeHost host) {
     return files(file -> file.place != null || file.descriptors.containsKey(host));
   }
 
@@ -147,7 +138,7 @@ final class LayoutModel {
 
   // ---- names
 
-  private void create(boolean inNewDirectory) throws Exception {
+  private void create(boolean inNewDirectory) {
     if (files.size() >= MOST_FILES) {
       remove(any(files));
     }
@@ -211,8 +202,8 @@ final class LayoutModel {
     List.copyOf(file.descriptors.keySet()).forEach(host -> close(file, host));
   }
 
-  private void close(ModelFile file, Host host) {
-    steps.add(host + ": close " + file);
+  private void close(ModelFile file, NodeHost host) {
+    cluster.tell(host + ": close " + file);
     file.close(host);
     forgetUnused();
   }
@@ -223,7 +214,7 @@ final class LayoutModel {
 
   // ---- bytes
 
-  private void useBytes(ModelFile file) throws Exception {
+  private void useBytes(ModelFile file) {
     lookUp(file);
     int offset = offset(file);
     switch (random.nextInt(14)) {
@@ -272,7 +263,7 @@ final class LayoutModel {
     };
   }
 
-  private void write(ModelFile file, int offset, boolean append) throws Exception {
+  private void write(ModelFile file, int offset, boolean append) {
     byte[] bytes = new byte[length()];
     random.split().nextBytes(bytes);
     note("%s %s at %d, %d bytes", append ? "append to" : "write", file, offset, bytes.length);
@@ -282,8 +273,7 @@ final class LayoutModel {
         () -> file.write(here, append ? 0 : offset, bytes, append));
   }
 
-  private void allocate(ModelFile file, FallocateMode mode, int offset, int length)
-      throws Exception {
+  private void allocate(ModelFile file, FallocateMode mode, int offset, int length) {
     note("%s %s at %d, %d bytes", mode, file, offset, length);
     change(
         file,
@@ -291,7 +281,7 @@ final class LayoutModel {
         () -> file.use(here, O_RDWR, open -> open.allocate(mode, offset, length)));
   }
 
-  private void openOrClose(ModelFile file) throws Exception {
+  private void openOrClose(ModelFile file) {
     if (file.descriptors.containsKey(here)) {
       close(file, here);
       return;
@@ -306,7 +296,7 @@ final class LayoutModel {
   }
 
   /** Makes a change. It may fail only for a reason that the model knows, and only as a whole. */
-  private void change(ModelFile file, FileImage next, Runnable call) throws Exception {
+  private void change(ModelFile file, FileImage next, Runnable call) {
     long least = sum(FileImage::leastMemory) - file.image.leastMemory() + next.leastMemory();
     long most = sum(FileImage::mostMemory) - file.image.mostMemory() + next.mostMemory();
     try {
@@ -324,7 +314,7 @@ final class LayoutModel {
         file.image = file.image.withoutRoomFor(next);
       }
     }
-    Host reader = random.nextInt(4) == 0 && file.place != null ? any(cluster.running()) : here;
+    NodeHost reader = random.nextInt(4) == 0 && file.place != null ? any(cluster.running()) : here;
     lookUpDirectories(reader);
     if (away != null && layout(file).part(0).upToDate().equals(List.of(away.id()))) {
       // Without its home, stat shows the size that was committed last.
@@ -376,7 +366,7 @@ final class LayoutModel {
   // ---- layouts
 
   private Layout layout(ModelFile file) {
-    Host asker = file.place == null ? file.descriptors.keySet().iterator().next() : here;
+    NodeHost asker = file.place == null ? file.descriptors.keySet().iterator().next() : here;
     lookUp(file);
     return asker.metadata().attributes(file.inode).layout();
   }
@@ -389,13 +379,13 @@ final class LayoutModel {
     }
   }
 
-  private void lookUpDirectories(Host host) {
+  private void lookUpDirectories(NodeHost host) {
     for (int i = 1; i < directories.size(); i++) {
       var unused = host.files().inodeOf(top, Name.of("d" + i));
     }
   }
 
-  private void changeLayout(ModelFile file) throws Exception {
+  private void changeLayout(ModelFile file) {
     if (random.nextInt(3) == 0) {
       setReplicas(file, 1 + random.nextInt(3));
     } else {
@@ -419,19 +409,19 @@ final class LayoutModel {
     }
   }
 
-  private void move(ModelFile file) throws InterruptedException {
+  private void move(ModelFile file) {
     awaitBackups(file);
     Layout before = layout(file);
-    Host from = cluster.host(any(any(before.parts()).upToDate()));
-    List<Host> others =
+    NodeHost from = cluster.host(any(any(before.parts()).upToDate()));
+    List<NodeHost> others =
         cluster.running().stream().filter(host -> before.partOf(host.id()) < 0).toList();
     if (others.isEmpty()) {
       return;
     }
-    Host to = any(others);
+    NodeHost to = any(others);
     note("move %s %s from %s to %s", file, text(before), from, to);
     here.files().sync();
-    String failure = cluster.move(file.inode, from, to);
+    String failure = cluster.operator().move(file.inode, from, to);
     noteOutcome(failure + " " + text(layout(file)));
     if (!setting.scarce) {
       assertThat(failure).isEmpty();
@@ -447,7 +437,7 @@ final class LayoutModel {
   }
 
   /** Waits until a file has as many backups as it wants and can get. */
-  private void awaitBackups(ModelFile file) throws InterruptedException {
+  private void awaitBackups(ModelFile file) {
     if (setting.scarce || file.image.size() == 0) {
       return;
     }
@@ -476,12 +466,12 @@ final class LayoutModel {
   }
 
   private String name(NodeId host) {
-    return cluster.host(host).name();
+    return cluster.host(host).name;
   }
 
   // ---- hosts
 
-  private void endHost(Host victim) throws Exception {
+  private void endHost(NodeHost victim) {
     here = victim;
     lookUpDirectories(here);
     if (random.nextBoolean()) {
@@ -491,13 +481,13 @@ final class LayoutModel {
       case 0 -> {
         note("killed, and started again");
         kill(victim);
-        victim.start();
+        cluster.startAgain(victim);
       }
       case 1 -> {
         note("unmounted, and started again");
         files(file -> file.descriptors.containsKey(victim)).forEach(file -> close(file, victim));
         victim.stop();
-        victim.start();
+        cluster.startAgain(victim);
       }
       case 2 -> goAway(victim);
       default -> losePower(victim);
@@ -506,13 +496,13 @@ final class LayoutModel {
     checkAll();
   }
 
-  private void kill(Host victim) throws InterruptedException {
+  private void kill(NodeHost victim) {
     victim.kill();
     files.forEach(file -> file.descriptors.remove(victim));
     forgetUnused();
   }
 
-  private Host anyBut(Host host) {
+  private NodeHost anyBut(NodeHost host) {
     return any(cluster.running().stream().filter(other -> !other.equals(host)).toList());
   }
 
@@ -520,7 +510,7 @@ final class LayoutModel {
    * Goes on at another host. The victim's directories would fail every call, so that host recalls
    * them, unless the victim's journal has backups. Scarce hosts have no room for those.
    */
-  private void leave(Host victim) {
+  private void leave(NodeHost victim) {
     here = anyBut(victim);
     if (setting.copies && !setting.scarce) {
       return;
@@ -530,14 +520,14 @@ final class LayoutModel {
     usable(here).forEach(file -> file.check(here));
   }
 
-  private void goAway(Host victim) throws Exception {
+  private void goAway(NodeHost victim) {
     for (ModelFile file : files) {
       awaitBackups(file);
     }
     leave(victim);
     note("%s is killed, and its lease ends", victim);
     kill(victim);
-    cluster.endLease(victim);
+    cluster.awaitLeaseEnd(victim);
     away = victim;
     for (int i = 0; i < 4 && away != null && !usable(here).isEmpty(); i++) {
       useBytes(any(usable(here)));
@@ -545,10 +535,10 @@ final class LayoutModel {
     comeBack();
   }
 
-  private void comeBack() throws Exception {
+  private void comeBack() {
     if (away != null) {
       note("%s starts again", away);
-      away.start();
+      cluster.startAgain(away);
       files.forEach(file -> file.image = file.image.afterRestart());
       away = null;
     }
@@ -558,13 +548,13 @@ final class LayoutModel {
     return away != null && isOnlyAt(away, file);
   }
 
-  private boolean isOnlyAt(Host host, ModelFile file) {
+  private boolean isOnlyAt(NodeHost host, ModelFile file) {
     return layout(file).parts().stream()
         .anyMatch(part -> part.upToDate().equals(List.of(host.id())));
   }
 
   /** Files with backups survive. Others give EIO for what is gone, and can be removed. */
-  private void losePower(Host victim) throws Exception {
+  private void losePower(NodeHost victim) {
     for (ModelFile file : files) {
       awaitBackups(file);
     }
@@ -575,9 +565,9 @@ final class LayoutModel {
     kill(victim);
     victim.loseMemory();
     if (late) {
-      cluster.endLease(victim);
+      cluster.awaitLeaseEnd(victim);
     }
-    victim.start();
+    cluster.startAgain(victim);
     here = any(cluster.running());
     lookUpDirectories(here);
     for (ModelFile file : lost) {
@@ -603,8 +593,8 @@ final class LayoutModel {
   }
 
   /** Closes all files. Then hosts, files and the quota count just the pages of the model. */
-  void checkAtRest() throws InterruptedException {
-    for (Host host : cluster.running()) {
+  void checkAtRest() {
+    for (NodeHost host : cluster.running()) {
       files(file -> file.descriptors.containsKey(host)).forEach(file -> close(file, host));
     }
     files.forEach(file -> file.image = file.image.closed());
@@ -613,7 +603,9 @@ final class LayoutModel {
     for (ModelFile file : files) {
       awaitBackups(file);
       if (layout(file).isReplicated() && file.image.size() > 0) {
-        assertThat(cluster.differentBackups(file.inode)).as("backups of %s", file).isZero();
+        assertThat(cluster.operator().differentBackups(file.inode))
+            .as("backups of %s", file)
+            .isZero();
       }
     }
     cluster.eventually(this::checkMemory);
@@ -640,26 +632,26 @@ final class LayoutModel {
       most += range.getMax() * file.image.mostMemory();
     }
     List<Long> lent =
-        cluster.running().stream().map(host -> host.memory().allocatedBytes()).toList();
+        cluster.running().stream().map(host -> host.lent().status().allocatedBytes()).toList();
     assertThat(lent.stream().mapToLong(Long::longValue).sum())
         .as("memory of the hosts %s, with %s", lent, files.stream().map(this::text).toList())
         .isBetween(least, most);
   }
 
   private void checkQuota() {
-    QuotaMessages.Quota quota = cluster.quotas().list().quotas().get(0);
+    QuotaMessages.Quota quota = cluster.operator().quotas().list().quotas().get(0);
     assertThat(quota.bytes())
         .as("bytes of the quota")
         .isEqualTo(files.stream().mapToLong(this::shownMemory).sum());
     assertThat(quota.files())
         .as("files of the quota")
         .isEqualTo(files.size() + directories.size() - 1);
-    QuotaMessages.Checked checked = cluster.quotas().check(new QuotaMessages.Check(false));
+    QuotaMessages.Checked checked = cluster.operator().checkQuotas();
     assertThat(checked.right()).as("%s", checked).isTrue();
   }
 
   /** Removes everything. No host and no quota may count anything then. */
-  void finish() throws InterruptedException {
+  void finish() {
     checkAtRest();
     List.copyOf(files).forEach(this::remove);
     while (directories.size() > 1) {
@@ -667,9 +659,9 @@ final class LayoutModel {
       here.files().rmdir(top, Name.of("d" + directories.size()));
     }
     checkAtRest();
-    for (Host host : cluster.running()) {
+    for (NodeHost host : cluster.running()) {
       cluster.eventually(
-          () -> assertThat(host.memory().regions()).as("regions of %s", host).isZero());
+          () -> assertThat(host.lent().status().regions()).as("regions of %s", host).isZero());
     }
   }
 }

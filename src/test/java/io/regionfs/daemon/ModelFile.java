@@ -2,7 +2,6 @@ package io.regionfs.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.AttributeChange;
@@ -12,6 +11,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.posix.Memory;
+import io.regionfs.simulation.NodeHost;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -34,7 +34,7 @@ final class ModelFile {
   final InodeId inode;
 
   /** Descriptors that stay open from step to step, and so have to follow the layout. */
-  final Map<Host, OpenFile> descriptors = new LinkedHashMap<>();
+  final Map<NodeHost, OpenFile> descriptors = new LinkedHashMap<>();
 
   FileImage image = FileImage.EMPTY;
 
@@ -47,7 +47,7 @@ final class ModelFile {
   }
 
   /** Uses the host's descriptor, or opens one for this call. */
-  void use(Host host, int flags, Consumer<OpenFile> call) {
+  void use(NodeHost host, int flags, Consumer<OpenFile> call) {
     OpenFile kept = descriptors.get(host);
     if (kept != null) {
       call.accept(kept);
@@ -58,25 +58,25 @@ final class ModelFile {
     }
   }
 
-  void close(Host host) {
+  void close(NodeHost host) {
     OpenFile file = descriptors.remove(host);
     if (file != null) {
       file.close();
     }
   }
 
-  void write(Host host, int offset, byte[] bytes, boolean append) {
+  void write(NodeHost host, int offset, byte[] bytes, boolean append) {
     try (TransferBuffer buffer = host.files().newBuffer(bytes.length)) {
       Memory.put(buffer.address(), bytes, 0, bytes.length);
       use(host, O_RDWR, file -> file.write(offset, buffer, 0, bytes.length, append));
     }
   }
 
-  void truncate(Host host, long size) {
+  void truncate(NodeHost host, long size) {
     host.files().setAttributes(inode, new AttributeChange(null, null, null, size, null, null));
   }
 
-  byte[] read(Host host, int offset, int length) {
+  byte[] read(NodeHost host, int offset, int length) {
     ByteArrayOutputStream found = new ByteArrayOutputStream();
     try (TransferBuffer buffer = host.files().newBuffer(Math.min(length, REQUEST_BYTES))) {
       use(
@@ -99,7 +99,7 @@ final class ModelFile {
     return found.toByteArray();
   }
 
-  void checkRead(Host host, int offset, int length) {
+  void checkRead(NodeHost host, int offset, int length) {
     byte[] expected = image.read(offset, length);
     byte[] found = read(host, offset, length);
     assertThat(found.length).as("bytes of %s read by %s", this, host).isEqualTo(expected.length);
@@ -112,7 +112,7 @@ final class ModelFile {
   }
 
   /** Checks the name, the size and all bytes. */
-  void check(Host host) {
+  void check(NodeHost host) {
     if (place != null) {
       assertThat(host.files().lookup(place.directory, place.name).inode()).isEqualTo(inode);
     }
@@ -123,7 +123,7 @@ final class ModelFile {
   }
 
   /** A seek may miss a hole, but must not pass data or call it a hole. */
-  void checkSeek(Host host, int offset) {
+  void checkSeek(NodeHost host, int offset) {
     int size = image.size();
     int data = seek(host, offset, false);
     int hole = seek(host, offset, true);
@@ -142,7 +142,7 @@ final class ModelFile {
   }
 
   /** -1: ENXIO. */
-  private int seek(Host host, int offset, boolean hole) {
+  private int seek(NodeHost host, int offset, boolean hole) {
     long[] found = {-1};
     try {
       use(host, O_RDONLY, file -> found[0] = file.seek(offset, hole));

@@ -1,18 +1,26 @@
 package io.regionfs.daemon;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.MoveMessages;
 import io.regionfs.admin.QuotaMessages;
+import io.regionfs.admin.ReplicaMessages;
 import io.regionfs.client.Transports;
+import io.regionfs.data.RemoteRegions;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.simulation.NodeHost;
 import io.regionfs.threads.Environment;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Does for tests what the commands ask of a node. */
 public final class Operator {
@@ -22,12 +30,18 @@ public final class Operator {
   private final RpcTransport calls;
   private final MetadataClient metadata;
   private final MoveControl moves;
+  private final ReplicaControl replicas;
 
+  @SuppressWarnings("MustBeClosedChecker") // the lifetimes close it
   public Operator(Transports transports, List<InetSocketAddress> service) {
     environment = transports.environment();
     calls = transports.calls();
     metadata = transports.metadata(service);
     moves = new MoveControl(environment, metadata, calls, () -> false);
+    RemoteRegions peers =
+        new RemoteRegions(
+            environment, metadata, transports.fabric(), calls, ReplicaControl.PATIENCE);
+    replicas = new ReplicaControl(metadata, transports.lifetimes().add("peers", peers));
   }
 
   /** A client that is no node, and has no cache. */
@@ -72,6 +86,65 @@ public final class Operator {
       begun = report.from();
       environment.sleep(PAUSE);
     }
+  }
+
+  /** The same. Returns why the bytes did not move, or an empty text. */
+  String move(InodeId file, NodeHost from, NodeHost to) {
+    try {
+      List<MoveMessages.Report> reports = move(file, from.id(), to.name);
+      MoveMessages.Report last = reports.get(reports.size() - 1);
+      return last.skipped() == null ? last.error() : last.skipped().name();
+    } catch (InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /** As {@code regionfs prefetch}. Returns why files have failed, or an empty text. */
+  String prefetch(NodeHost host, ModelFile... files) {
+    return prefetch(host, Stream.of(files).map(file -> file.inode).toList(), 0).stream()
+        .map(ReplicaMessages.Outcome::error)
+        .collect(Collectors.joining());
+  }
+
+  /** The same for the last files of a command that has so many bytes left. */
+  List<ReplicaMessages.Outcome> prefetch(NodeHost host, List<InodeId> files, long bytesLeft) {
+    ReplicaMessages.Request request = request(host, files, bytesLeft);
+    while (true) {
+      ReplicaMessages.Report report = replicas.prefetch(request).hosts().get(0);
+      assertThat(report.error()).isEmpty();
+      if (report.files().stream().allMatch(ReplicaMessages.Outcome::finished)) {
+        return report.files();
+      }
+    }
+  }
+
+  /** As {@code regionfs evict}. Returns why the replica stays, or an empty text. */
+  String evict(NodeHost host, ModelFile file) {
+    ReplicaMessages.Report report =
+        replicas.evict(request(host, List.of(file.inode), 0)).hosts().get(0);
+    assertThat(report.error()).isEmpty();
+    return report.files().get(0).error();
+  }
+
+  private ReplicaMessages.Request request(NodeHost host, List<InodeId> files, long bytesLeft) {
+    List<Long> inodes = files.stream().map(InodeId::value).toList();
+    return new ReplicaMessages.Request(
+        environment.random().nextLong(),
+        List.of(new ReplicaMessages.Files(host.id().value(), inodes, bytesLeft, List.of())));
+  }
+
+  Layout layout(ModelFile file) {
+    return metadata.attributes(file.inode).layout();
+  }
+
+  TreeControl tree() {
+    return new TreeControl(metadata, calls);
+  }
+
+  /** As {@code regionfs find --lost}. */
+  boolean isLostAt(NodeHost host, InodeId file) {
+    var ask = new FileMessages.FindMissing(host.id().value(), List.of(file.value()));
+    return !new MissingFiles(metadata, calls).ask(ask).missing().isEmpty();
   }
 
   /** As {@code regionfs check}: how many backups of the file differ from their primary. */

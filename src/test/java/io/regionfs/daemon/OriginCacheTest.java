@@ -2,8 +2,9 @@ package io.regionfs.daemon;
 
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
-import static io.regionfs.daemon.SealedCluster.MIB;
-import static io.regionfs.daemon.SealedCluster.assertFails;
+import static io.regionfs.daemon.ModelFiles.MIB;
+import static io.regionfs.daemon.ModelFiles.assertFails;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -11,15 +12,17 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.admin.ReplicaMessages;
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -38,22 +41,24 @@ class OriginCacheTest {
   private static final int HOST_BYTES = 8 * MIB;
 
   @TempDir private Path here;
-  private SealedCluster hosts;
+  private final SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO);
+  private final Operator operator = cluster.operator();
   private Path origin;
-  private Host first;
-  private Host second;
-  private Host third;
+  private NodeHost first;
+  private NodeHost second;
+  private NodeHost third;
+
+  OriginCacheTest() throws IOException {}
 
   @BeforeEach
   void start() throws Exception {
     origin = Files.createDirectory(here.toRealPath().resolve("origin"));
-    hosts = new SealedCluster();
-    hosts.addHosts(here, 3, HOST_BYTES);
-    first = hosts.host(0);
-    second = hosts.host(1);
-    third = hosts.host(2);
-    for (Host host : hosts.cluster.running()) { // all choose the same keepers from now on
-      hosts.cluster.eventually(
+    cluster.addAll(3, HOST_BYTES);
+    first = cluster.nodes.get(0);
+    second = cluster.nodes.get(1);
+    third = cluster.nodes.get(2);
+    for (NodeHost host : cluster.running()) { // all choose the same keepers from now on
+      cluster.eventually(
           () ->
               assertThat(host.metadata().recentNodes())
                   .hasSize(3)
@@ -62,12 +67,12 @@ class OriginCacheTest {
   }
 
   @AfterEach
-  void end() {
-    hosts.close();
+  void end() throws IOException {
+    cluster.close();
   }
 
-  private TestCache add() throws InterruptedException {
-    TestCache cache = new TestCache(first, origin);
+  private TestCache add() {
+    TestCache cache = new TestCache(cluster, first, origin);
     assertThat(cache.refresh(first).failed()).isZero();
     return cache;
   }
@@ -79,12 +84,12 @@ class OriginCacheTest {
     List<InodeId> inodes = inodes(cache, files.size());
     var whole = new ReplicaMessages.Outcome(true, 10_000, "");
 
-    assertThat(hosts.prefetch(second, inodes, MIB)).containsOnly(whole);
+    assertThat(operator.prefetch(second, inodes, MIB)).containsOnly(whole);
 
-    assertThat(second.cached().all()).hasSameSizeAs(files);
-    assertThat(first.cached().all()).isEmpty();
-    assertThat(third.cached().all()).isEmpty();
-    assertThat(hosts.prefetch(first, inodes, MIB)).containsOnly(whole);
+    assertThat(second.lent().cached().all()).hasSameSizeAs(files);
+    assertThat(first.lent().cached().all()).isEmpty();
+    assertThat(third.lent().cached().all()).isEmpty();
+    assertThat(operator.prefetch(first, inodes, MIB)).containsOnly(whole);
     for (int i = 0; i < files.size(); i++) {
       assertThat(cache.read(first, "f" + i)).isEqualTo(files.get(i));
       assertThat(cache.read(third, "f" + i)).isEqualTo(files.get(i));
@@ -99,13 +104,13 @@ class OriginCacheTest {
 
     for (int run = 0; run < 2; run++) {
       List<ReplicaMessages.Outcome> outcomes =
-          hosts.prefetch(second, inodes(cache, files), 12 * MIB);
+          operator.prefetch(second, inodes(cache, files), 12 * MIB);
 
       assertThat(outcomes).allMatch(outcome -> outcome.error().isEmpty());
       assertThat(outcomes.stream().mapToLong(ReplicaMessages.Outcome::bytes).sum())
-          .isEqualTo(second.cached().status().bytes());
+          .isEqualTo(second.lent().cached().status().bytes());
       assertThat(cache.listed(first).loadedBytes()).isEqualTo(12 * MIB);
-      assertThat(hosts.prefetch(second, List.of(), 1))
+      assertThat(operator.prefetch(second, List.of(), 1))
           .isEmpty(); // as the end of a command, which fits
     }
   }
@@ -129,13 +134,15 @@ class OriginCacheTest {
     Files.createFile(origin.resolve("empty"));
     Files.createSymbolicLink(origin.resolve("d/inside"), origin.resolve("small"));
     Files.createSymbolicLink(origin.resolve("outside"), here);
-    TestCache cache = new TestCache(first, origin);
+    TestCache cache = new TestCache(cluster, first, origin);
     assertThat(cache.listed(second).state()).isEqualTo("incomplete");
     assertThat(cache.refresh(second).remarks()).singleElement().asString().contains("outside");
     assertThat(cache.listed(second).loadedBytes()).isZero();
 
-    hosts.cluster.running().parallelStream()
-        .forEach(host -> assertThat(cache.read(host, "d/large")).isEqualTo(large));
+    cluster.running().stream()
+        .map(host -> cluster.inBackground(() -> cache.read(host, "d/large")))
+        .toList()
+        .forEach(read -> assertThat(cluster.join(read)).isEqualTo(large));
     assertThat(cache.read(second, "small")).isEqualTo(small);
     assertThat(cache.read(third, "small")).isEqualTo(small);
     CacheMessages.Cache listed = cache.listed(third);
@@ -154,9 +161,9 @@ class OriginCacheTest {
     assertFails(Errno.EROFS, () -> files.makeFile(cache.top, Name.of("new"), 0644, CALLER));
     assertFails(Errno.EROFS, () -> files.link(file, InodeId.ROOT, name));
     assertFails(Errno.EROFS, () -> files.rename(cache.top, name, InodeId.ROOT, name, 0));
-    assertFails(Errno.EROFS, () -> SealedCluster.seal(second, cache.top));
+    assertFails(Errno.EROFS, () -> ModelFiles.seal(second, cache.top));
     for (String forged : List.of("cache", "origin")) {
-      assertFails(Errno.EPERM, () -> SealedCluster.set(second, InodeId.ROOT, forged, "x"));
+      assertFails(Errno.EPERM, () -> ModelFiles.set(second, InodeId.ROOT, forged, "x"));
     }
 
     assertThat(third.caches().remove(new CacheMessages.Remove(cache.top.value())).finished())
@@ -228,8 +235,8 @@ class OriginCacheTest {
       String above, String before, boolean share, String after, boolean told) throws Exception {
     chmod(here, above);
     chmod(origin, "rwxr-xr-x");
-    TestCache cache = new TestCache(first, origin, Integer.parseInt(before, 8), share);
-    for (Host host : List.of(first, second)) {
+    TestCache cache = new TestCache(cluster, first, origin, Integer.parseInt(before, 8), share);
+    for (NodeHost host : List.of(first, second)) {
       assertThat(cache.refresh(host).restricted() != null).isEqualTo(told);
       assertThat(cache.mode(third, "")).isEqualTo(after);
     }
@@ -254,9 +261,8 @@ class OriginCacheTest {
   @Test
   void filesThatAQuotaRefusesAreNotCounted() throws Exception {
     var unused = write(120, 10);
-    TestCache cache = new TestCache(first, origin);
-    var set =
-        hosts.cluster.quotas().set(new QuotaMessages.SetLimits(50L, 0L, null, cache.top.value()));
+    TestCache cache = new TestCache(cluster, first, origin);
+    var set = operator.quotas().set(new QuotaMessages.SetLimits(50L, 0L, null, cache.top.value()));
 
     CacheMessages.Import done = cache.refresh(first);
 
@@ -270,7 +276,7 @@ class OriginCacheTest {
     int files = write(3 * HOST_BYTES / (MIB / 4), MIB / 4).size();
     TestCache cache = add();
 
-    assertThat(hosts.prefetch(second, inodes(cache, files), 3 * HOST_BYTES))
+    assertThat(operator.prefetch(second, inodes(cache, files), 3 * HOST_BYTES))
         .allMatch(outcome -> outcome.error().isEmpty());
 
     assertThat(cache.listed(first).cachedBytes()).isEqualTo(3 * HOST_BYTES);
@@ -294,8 +300,11 @@ class OriginCacheTest {
     byte[] bytes = TestCache.write(origin.resolve("file"), 300_000, 1);
     TestCache cache = add();
     try (OpenFile open = cache.open(second, "file")) {
-      for (Host host : hosts.cluster.running()) {
-        host.cached().all().forEach(replica -> assertThat(host.cached().evict(replica)).isTrue());
+      for (NodeHost host : cluster.running()) {
+        host.lent()
+            .cached()
+            .all()
+            .forEach(replica -> assertThat(host.lent().cached().evict(replica)).isTrue());
       }
       assertThat(TestCache.read(second, open)).isEqualTo(bytes);
       assertThat(TestCache.read(second, open)).isEqualTo(bytes);
@@ -343,7 +352,7 @@ class OriginCacheTest {
         assertThat((loaded - before) / size).as("misses").isLessThan(names.size() / 2);
       }
     }
-    for (Host host : hosts.cluster.running()) {
+    for (NodeHost host : cluster.running()) {
       assertThat(cache.read(host, "later").length).isEqualTo(2 * MIB);
     }
     assertThat(cache.listed(first).loadedBytes() - loaded).as("a new file").isEqualTo(2 * MIB);

@@ -1,16 +1,19 @@
 package io.regionfs.daemon;
 
-import static io.regionfs.daemon.SealedCluster.MIB;
+import static io.regionfs.daemon.ModelFiles.MIB;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -18,8 +21,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -29,12 +32,13 @@ import org.junit.jupiter.api.io.TempDir;
  * -Dregionfs.seed=N} runs another seed.
  */
 class OriginModelTest {
-  private static final long SEED = Long.getLong("regionfs.seed", 35);
   private static final int STEPS = 150;
   private static final int FILES = 8;
   private static final int HOST_BYTES = 8 * MIB;
   private static final int[] SIZES = {1, 5000, 300_000, 2 * MIB + 1, 5 * MIB};
 
+  private final SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO);
+  private final ModelFiles made = new ModelFiles();
   private final Random random = new Random(SEED);
 
   /** Of each file, the versions that an open may find, the oldest first. */
@@ -42,7 +46,14 @@ class OriginModelTest {
 
   private final List<Held> held = new ArrayList<>();
 
-  private record Held(Host host, OpenFile file, List<byte[]> versions) {}
+  private record Held(NodeHost host, OpenFile file, List<byte[]> versions) {}
+
+  OriginModelTest() throws IOException {}
+
+  @AfterEach
+  void close() throws IOException {
+    cluster.close();
+  }
 
   @Test
   void aReadGivesOneVersion(@TempDir Path here) throws Exception {
@@ -50,37 +61,32 @@ class OriginModelTest {
     for (int i = 0; i < FILES; i++) {
       change(origin, "f" + i);
     }
-    try (SealedCluster hosts = new SealedCluster()) {
-      hosts.addHosts(here, 3, HOST_BYTES);
-      TestCache cache = new TestCache(hosts.host(0), origin);
-      cache.refresh(hosts.host(0));
-      for (int step = 1; step <= STEPS; step++) {
-        try {
-          step(hosts, cache, step);
-        } catch (AssertionError | FsException e) {
-          throw new AssertionError("step " + step + " of seed " + SEED, e);
-        }
-      }
-      held.forEach(one -> one.file.close());
-    }
+    cluster.addAll(3, HOST_BYTES);
+    TestCache cache = new TestCache(cluster, cluster.nodes.get(0), origin);
+    cache.refresh(cluster.nodes.get(0));
+    cluster.tell("-Dregionfs.seed=" + SEED);
+    cluster.runWithStory(() -> IntStream.rangeClosed(1, STEPS).forEach(step -> step(cache, step)));
+    held.forEach(one -> one.file.close());
   }
 
-  private void step(SealedCluster hosts, TestCache cache, int step) throws Exception {
-    Host host = hosts.host(random.nextInt(3));
+  private void step(TestCache cache, int step) {
+    NodeHost host = cluster.nodes.get(random.nextInt(3));
     String name = "f" + random.nextInt(FILES);
     List<byte[]> possible = Objects.requireNonNull(versions.get(name));
     if (step % (STEPS / 2) == STEPS / 4) {
-      lose(hosts, cache, host);
+      lose(cache, host);
       return;
     }
-    switch (random.nextInt(12)) {
+    int choice = random.nextInt(12);
+    cluster.tell(host + ", " + name + ": " + choice);
+    switch (choice) {
       case 0, 1 -> change(cache.origin, name);
       case 2 -> {
         assertThat(cache.refresh(host).failed()).isZero();
         versions.values().forEach(all -> all.subList(0, all.size() - 1).clear());
       }
       case 3 -> {
-        ModelFile ballast = hosts.create(host, InodeId.ROOT, HOST_BYTES / 2);
+        ModelFile ballast = made.create(host, InodeId.ROOT, HOST_BYTES / 2);
         ballast.close(host);
         read(cache, host, name);
         host.files().unlink(InodeId.ROOT, Objects.requireNonNull(ballast.place).name());
@@ -91,13 +97,13 @@ class OriginModelTest {
     }
   }
 
-  private void change(Path origin, String name) throws IOException {
+  private void change(Path origin, String name) {
     int size = SIZES[random.nextInt(SIZES.length)];
     byte[] bytes = TestCache.write(origin.resolve(name), size, random.nextLong());
     versions.computeIfAbsent(name, key -> new ArrayList<>()).add(bytes);
   }
 
-  private void read(TestCache cache, Host host, String name) {
+  private void read(TestCache cache, NodeHost host, String name) {
     List<byte[]> possible = Objects.requireNonNull(versions.get(name));
     byte[] found;
     try {
@@ -134,16 +140,17 @@ class OriginModelTest {
   }
 
   /** The host is lost while another one reads all files. */
-  private void lose(SealedCluster hosts, TestCache cache, Host lost) throws Exception {
-    Host reader = hosts.host(lost == hosts.host(0) ? 1 : 0);
+  private void lose(TestCache cache, NodeHost lost) {
+    NodeHost reader = cluster.nodes.get(lost == cluster.nodes.get(0) ? 1 : 0);
     held.removeIf(one -> one.host == lost);
-    CompletableFuture<Void> reads =
-        CompletableFuture.runAsync(
-            () -> versions.keySet().forEach(name -> read(cache, reader, name)));
+    cluster.tell(lost + " loses power");
+    var reads =
+        cluster.runInBackground(() -> versions.keySet().forEach(name -> read(cache, reader, name)));
+    cluster.pass(Duration.ofMillis(random.nextInt(50)));
     lost.kill();
     lost.loseMemory();
-    hosts.cluster.endLease(lost);
-    reads.join();
-    lost.start();
+    cluster.awaitLeaseEnd(lost);
+    cluster.join(reads);
+    cluster.startAgain(lost);
   }
 }

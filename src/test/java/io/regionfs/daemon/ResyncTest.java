@@ -2,11 +2,11 @@ package io.regionfs.daemon;
 
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -14,38 +14,34 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RequestProgress;
-import io.regionfs.testing.TimedOut;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
-import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.FutureTask;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 
 /** A file while other hosts get its bytes, with real nodes. */
-@Timeout(120)
 @SuppressWarnings("MustBeClosedChecker") // the model file closes its descriptors
 class ResyncTest {
   private static final int MIB = 1 << 20;
-  private static final int MOST_MOVES = 20;
 
-  private final InProcessCluster cluster = new InProcessCluster();
-  private Host alpha;
-  private Host beta;
+  private final SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO);
+  private final Operator operator = cluster.operator();
+  private NodeHost alpha;
+  private NodeHost beta;
   private ModelFile file;
 
   ResyncTest() throws IOException {}
 
   @BeforeEach
-  void makeFile(@TempDir Path directory) throws Exception {
-    alpha = cluster.add(directory, 64 * MIB, List.of("nopassthrough"));
-    beta = cluster.add(directory, 64 * MIB, List.of("nopassthrough"));
+  void makeFile() {
+    alpha = cluster.add(64 * MIB);
+    beta = cluster.add(64 * MIB);
     ModelFile.Place place = new ModelFile.Place(InodeId.ROOT, Name.of("file"));
     FileSystem.Created made =
         alpha.files().create(InodeId.ROOT, place.name(), 0666, O_RDWR, CALLER);
@@ -55,7 +51,7 @@ class ResyncTest {
   }
 
   @AfterEach
-  void close() {
+  void close() throws IOException {
     cluster.close();
   }
 
@@ -70,40 +66,32 @@ class ResyncTest {
   }
 
   @Test
-  void aBackupThatReadsItsBytesItselfGetsThemAll() throws InterruptedException {
+  void aBackupThatReadsItsBytesItselfGetsThemAll() {
     write(3 * MIB + 5000, 7 * MIB);
     write(14 * MIB, 11 * MIB + 1);
 
-    Host from = alpha;
-    Host to = beta;
-    // A backup reads only over a fast link, which a busy machine may not be.
-    for (int moves = 0; alpha.calls("pull") + beta.calls("pull") == 0; moves++) {
-      if (moves == MOST_MOVES) {
-        throw new TimedOut("the link was never fast");
-      }
-      assertThat(cluster.move(file.inode, from, to)).isEmpty();
-      file.check(to);
-      assertThat(cluster.metadata().attributes(file.inode).allocatedBytes()).isLessThan(20 * MIB);
-      Host former = from;
-      from = to;
-      to = former;
-    }
+    var pulls = cluster.network.record(call -> call.request().getHome().hasPull());
+
+    assertThat(operator.move(file.inode, alpha, beta)).isEmpty();
+
+    assertThat(pulls).isNotEmpty();
+    file.check(beta);
+    assertThat(operator.metadata().attributes(file.inode).allocatedBytes()).isLessThan(20 * MIB);
   }
 
   @Test
-  void aSecondMoveToTheSameHostWaitsForTheFirst() throws Exception {
+  void aSecondMoveToTheSameHostWaitsForTheFirst() {
     write(0, 24 * MIB);
-    FutureTask<String> first = new FutureTask<>(() -> cluster.move(file.inode, alpha, beta));
-    DaemonThreads.start(first, "first-move");
+    var first = cluster.inBackground(() -> operator.move(file.inode, alpha, beta));
 
-    String second = cluster.move(file.inode, alpha, beta);
+    String second = operator.move(file.inode, alpha, beta);
 
-    assertThat(List.of(first.get(), second)).contains("").isSubsetOf("", "GONE");
+    assertThat(List.of(cluster.join(first), second)).contains("").isSubsetOf("", "GONE");
     file.check(beta);
   }
 
   @Test
-  void anUnsentAppendOfAnEarlierProcessIsMadeIfOnlyTheBackupsHaveChanged() throws Exception {
+  void anUnsentAppendOfAnEarlierProcessIsMadeIfOnlyTheBackupsHaveChanged() {
     RequestProgress.Append unsent = begin();
     alpha
         .files()
@@ -111,7 +99,7 @@ class ResyncTest {
             file.inode, "user.regionfs.replicas".getBytes(UTF_8), new byte[] {'2'}, 0, CALLER);
     cluster.eventually(
         () ->
-            assertThat(cluster.metadata().attributes(file.inode).layout().part(0).inSync())
+            assertThat(operator.metadata().attributes(file.inode).layout().part(0).inSync())
                 .hasSize(1));
 
     resend(unsent);
@@ -122,9 +110,9 @@ class ResyncTest {
   }
 
   @Test
-  void anotherHomeCannotTellWhetherItWasMade() throws Exception {
+  void anotherHomeCannotTellWhetherItWasMade() {
     RequestProgress.Append unsent = begin();
-    assertThat(cluster.move(file.inode, alpha, beta)).isEmpty();
+    assertThat(operator.move(file.inode, alpha, beta)).isEmpty();
 
     assertThatThrownBy(() -> resend(unsent))
         .isInstanceOfSatisfying(FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EIO));
@@ -132,8 +120,8 @@ class ResyncTest {
   }
 
   private RequestProgress.Append begin() {
-    long version = cluster.metadata().attributes(file.inode).layout().version();
-    return new RequestProgress.Append(42, version, System.nanoTime(), NodeId.NONE);
+    long version = operator.metadata().attributes(file.inode).layout().version();
+    return new RequestProgress.Append(42, version, beta.process().nanos(), NodeId.NONE);
   }
 
   private void resend(RequestProgress.Append append) {

@@ -4,48 +4,51 @@ import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDONLY;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
 import static io.regionfs.daemon.ModelFile.O_TRUNC;
-import static io.regionfs.daemon.SealedCluster.assertFails;
-import static io.regionfs.daemon.SealedCluster.attribute;
-import static io.regionfs.daemon.SealedCluster.seal;
-import static io.regionfs.daemon.SealedCluster.sealOf;
-import static io.regionfs.daemon.SealedCluster.set;
+import static io.regionfs.daemon.ModelFiles.assertFails;
+import static io.regionfs.daemon.ModelFiles.attribute;
+import static io.regionfs.daemon.ModelFiles.seal;
+import static io.regionfs.daemon.ModelFiles.sealOf;
+import static io.regionfs.daemon.ModelFiles.set;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import java.nio.file.Path;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
+import java.io.IOException;
+import java.time.Duration;
 import java.util.Objects;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.io.TempDir;
 
 /** When a file is sealed, and what it refuses then. */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class SealTest {
-  private SealedCluster hosts;
-  private Host one;
-  private Host other;
+  private final SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO);
+  private final ModelFiles made = new ModelFiles();
+  private NodeHost one;
+  private NodeHost other;
 
-  @BeforeAll
-  void start(@TempDir Path directory) throws Exception {
-    hosts = new SealedCluster();
-    hosts.addHosts(directory, 2, 16 << 20);
-    one = hosts.host(0);
-    other = hosts.host(1);
+  SealTest() throws IOException {}
+
+  @BeforeEach
+  void start() {
+
+    cluster.addAll(2, 16 << 20);
+    one = cluster.nodes.get(0);
+    other = cluster.nodes.get(1);
   }
 
-  @AfterAll
-  void stop() {
-    hosts.close();
+  @AfterEach
+  void stop() throws IOException {
+    cluster.close();
   }
 
-  private void assertSealed(ModelFile file, Host... where) {
-    for (Host host : where) {
-      hosts.lookUpDirectories(host);
+  private void assertSealed(ModelFile file, NodeHost... where) {
+    for (NodeHost host : where) {
+      made.lookUpDirectories(host);
       file.check(host);
       assertFails(Errno.EPERM, () -> file.use(host, O_RDWR, open -> {}));
       assertFails(Errno.EPERM, () -> file.use(host, O_RDONLY | O_TRUNC, open -> {}));
@@ -58,7 +61,7 @@ class SealTest {
 
   @Test
   void aSealedFileKeepsItsBytesButNotItsName() {
-    ModelFile file = hosts.sealed(one, InodeId.ROOT, 5000);
+    ModelFile file = made.sealed(one, InodeId.ROOT, 5000);
     assertSealed(file, one, other);
     assertThat(one.files().xattrNames(file.inode)).isEmpty();
 
@@ -71,7 +74,7 @@ class SealTest {
 
   @Test
   void theAttributeIsASwitchThatCannotBeTurnedOffAgain() {
-    ModelFile file = hosts.create(one, InodeId.ROOT, 100);
+    ModelFile file = made.create(one, InodeId.ROOT, 100);
     file.close(one);
     set(one, file.inode, "sealed", "false");
     file.use(one, O_RDWR, open -> {});
@@ -84,7 +87,7 @@ class SealTest {
 
   @Test
   void aFileThatIsWrittenIsSealedAtItsLastClose() {
-    ModelFile file = hosts.create(one, InodeId.ROOT, 100);
+    ModelFile file = made.create(one, InodeId.ROOT, 100);
     file.descriptors.put(other, other.files().open(file.inode, O_RDWR, CALLER));
     seal(other, file.inode);
     file.close(one);
@@ -98,37 +101,37 @@ class SealTest {
 
   @Test
   void aDirectorySealsItsNewFilesWhetherItIsDelegatedOrNot() {
-    InodeId top = hosts.directory(one, InodeId.ROOT);
-    ModelFile earlier = hosts.create(one, top, 10);
+    InodeId top = made.directory(one, InodeId.ROOT);
+    ModelFile earlier = made.create(one, top, 10);
     earlier.close(one);
     seal(one, top);
-    InodeId below = hosts.directory(one, top);
-    ModelFile delegated = hosts.create(one, below, 10);
+    InodeId below = made.directory(one, top);
+    ModelFile delegated = made.create(one, below, 10);
     delegated.close(one);
     assertSealed(delegated, one, other);
 
-    ModelFile shared = hosts.create(other, below, 0);
+    ModelFile shared = made.create(other, below, 0);
     shared.close(other);
     assertSealed(shared, other, one);
 
     one.files().removeXattr(top, attribute("sealed"));
-    ModelFile later = hosts.create(one, top, 10);
+    ModelFile later = made.create(one, top, 10);
     later.close(one);
     later.truncate(one, 0);
     earlier.truncate(one, 0);
   }
 
   @Test
-  void aFileWhoseWriterWasLostIsNotSealed() throws Exception {
-    InodeId directory = hosts.directory(other, InodeId.ROOT);
-    set(other, directory, "home", other.name());
+  void aFileWhoseWriterWasLostIsNotSealed() {
+    InodeId directory = made.directory(other, InodeId.ROOT);
+    set(other, directory, "home", other.name);
     seal(other, directory);
-    ModelFile file = hosts.create(one, directory, 100);
+    ModelFile file = made.create(one, directory, 100);
     file.check(other);
     one.kill();
     file.descriptors.clear();
-    one.start();
-    hosts.cluster.eventually(
+    cluster.startAgain(one);
+    cluster.eventually(
         () -> assertThat(other.metadata().attributes(file.inode).atHome()).isFalse());
     assertThat(sealOf(other, file.inode)).isEqualTo("pending");
 

@@ -2,29 +2,28 @@ package io.regionfs.daemon;
 
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDONLY;
-import static io.regionfs.daemon.SealedCluster.MIB;
-import static io.regionfs.daemon.SealedCluster.assertFails;
-import static io.regionfs.daemon.SealedCluster.hasWhole;
-import static io.regionfs.daemon.SealedCluster.set;
+import static io.regionfs.daemon.ModelFiles.MIB;
+import static io.regionfs.daemon.ModelFiles.assertFails;
+import static io.regionfs.daemon.ModelFiles.hasWhole;
+import static io.regionfs.daemon.ModelFiles.set;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.QuotaMessages;
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.testing.Rounds;
-import io.regionfs.testing.TimedOut;
-import java.nio.file.Path;
+import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -42,10 +41,10 @@ class SealedModelTest {
   private static final int MEMORY_BYTES = 20 * MIB;
   private static final int MOST_FILES = 4;
 
-  private final List<String> steps = new ArrayList<>();
+  private final ModelFiles made = new ModelFiles();
   private final List<ModelFile> files = new ArrayList<>();
   private final List<InodeId> directories = new ArrayList<>();
-  private SealedCluster hosts;
+  private SimulatedCluster cluster;
   private Random random;
 
   static LongStream seeds() {
@@ -57,39 +56,33 @@ class SealedModelTest {
 
   @ParameterizedTest(name = "seed {0}")
   @MethodSource("seeds")
-  @Timeout(300)
-  void sealedFilesKeepTheirBytes(long seed, @TempDir Path directory) throws Exception {
+  void sealedFilesKeepTheirBytes(long seed) throws IOException {
     random = new Random(seed);
-    try (SealedCluster cluster = new SealedCluster()) {
-      hosts = cluster;
-      hosts.addHosts(directory, HOSTS, MEMORY_BYTES);
+    try (SimulatedCluster simulated = new SimulatedCluster(seed, Duration.ZERO)) {
+      cluster = simulated;
+      cluster.tell("-Dregionfs.seed=" + seed);
+      cluster.addAll(HOSTS, MEMORY_BYTES);
       makeDirectories(seed % 2 == 1);
       for (int i = 0; i < STEPS; i++) {
-        step();
+        cluster.runWithStory(this::step);
       }
-      finish();
-    } catch (FsException | AssertionError e) {
-      String report = "-Dregionfs.seed=%d: %s%n  %s".formatted(seed, e, String.join("\n  ", steps));
-      AssertionError failure =
-          e instanceof TimedOut ? new TimedOut(report) : new AssertionError(report);
-      failure.addSuppressed(e);
-      throw failure;
+      cluster.runWithStory(this::finish);
     }
   }
 
   private void makeDirectories(boolean quota) {
-    Host host = hosts.host(0);
-    InodeId top = hosts.directory(host, InodeId.ROOT);
-    SealedCluster.seal(host, top);
+    NodeHost host = cluster.nodes.get(0);
+    InodeId top = made.directory(host, InodeId.ROOT);
+    ModelFiles.seal(host, top);
     for (int i = 0; i < 3; i++) {
-      directories.add(hosts.directory(host, top));
+      directories.add(made.directory(host, top));
     }
     set(host, directories.get(1), "replicas", "2");
     set(host, directories.get(2), "stripe", "3x64K");
     host.files().sync();
     if (quota) {
       var limits = new QuotaMessages.SetLimits(1000L, 64L * MIB, null, top.value());
-      assertThat(hosts.cluster.quotas().set(limits).unaware()).isEmpty();
+      assertThat(cluster.operator().quotas().set(limits).unaware()).isEmpty();
     }
   }
 
@@ -97,21 +90,22 @@ class SealedModelTest {
     return choices.get(random.nextInt(choices.size()));
   }
 
-  private Host anyHost() {
-    Host host = any(hosts.cluster.running());
-    hosts.lookUpDirectories(host);
+  private NodeHost anyHost() {
+    NodeHost host = any(cluster.running());
+    made.lookUpDirectories(host);
     return host;
   }
 
-  private void step() throws Exception {
-    Host host = anyHost();
+  private void step() {
+    NodeHost host = anyHost();
     int choice = random.nextInt(100);
     if (files.isEmpty() || choice < 15) {
       create(host);
       return;
     }
     ModelFile file = any(files);
-    steps.add(host + ", " + file + " at " + hosts.layout(file).hosts() + ": " + choice);
+    cluster.tell(
+        host + ", " + file + " at " + cluster.operator().layout(file).hosts() + ": " + choice);
     if (choice < 45) {
       int offset = random.nextInt(file.image.size() + 1);
       file.checkRead(host, offset, 1 + random.nextInt(MIB));
@@ -119,9 +113,9 @@ class SealedModelTest {
       file.close(host);
       file.descriptors.put(host, host.files().open(file.inode, O_RDONLY, CALLER));
     } else if (choice < 67) {
-      assertThat(hosts.prefetch(host, file)).matches("|.*no free memory.*");
+      assertThat(cluster.operator().prefetch(host, file)).matches("|.*no free memory.*");
     } else if (choice < 75) {
-      assertThat(hosts.evict(host, file)).matches("|.*last copy.*");
+      assertThat(cluster.operator().evict(host, file)).matches("|.*last copy.*");
     } else if (choice < 80) {
       assertFails(Errno.EPERM, () -> file.truncate(host, 0));
     } else if (choice < 86) {
@@ -133,19 +127,19 @@ class SealedModelTest {
     }
   }
 
-  private void create(Host host) {
+  private void create(NodeHost host) {
     if (files.size() == MOST_FILES) {
       remove(any(files), host);
     }
     int size = 1 + random.nextInt(random.nextBoolean() ? 300 << 10 : 4 * MIB);
-    ModelFile file = hosts.create(host, any(directories), size);
+    ModelFile file = made.create(host, any(directories), size);
     file.close(host);
     host.files().sync();
-    steps.add(host + " makes " + file + " of " + size + " bytes");
+    cluster.tell(host + " makes " + file + " of " + size + " bytes");
     files.add(file);
   }
 
-  private void remove(ModelFile file, Host host) {
+  private void remove(ModelFile file, NodeHost host) {
     ModelFile.Place place = Objects.requireNonNull(file.place);
     List.copyOf(file.descriptors.keySet()).forEach(file::close);
     host.files().unlink(place.directory(), place.name());
@@ -153,54 +147,56 @@ class SealedModelTest {
   }
 
   /** An ordinary file gets the memory of the replicas. */
-  private void fillMemory(Host host) {
-    long free = MEMORY_BYTES - host.memory().allocatedBytes() - 2 * MIB;
+  private void fillMemory(NodeHost host) {
+    long free = MEMORY_BYTES - host.lent().status().allocatedBytes() - 2 * MIB;
     if (free > 0) {
-      ModelFile filler = hosts.create(host, InodeId.ROOT, (int) free);
-      assertThat(host.memory().allocatedBytes() + host.cached().status().bytes())
+      ModelFile filler = made.create(host, InodeId.ROOT, (int) free);
+      assertThat(host.lent().status().allocatedBytes() + host.lent().cached().status().bytes())
           .isLessThanOrEqualTo(MEMORY_BYTES);
       any(files).check(host);
       remove(filler, host);
     }
   }
 
-  private void move(ModelFile file, Host to) throws InterruptedException {
+  private void move(ModelFile file, NodeHost to) {
     awaitBackups();
-    Layout layout = hosts.layout(file);
+    Layout layout = cluster.operator().layout(file);
     if (layout.partOf(to.id()) < 0) {
-      String failure = hosts.cluster.move(file.inode, hosts.cluster.host(layout.home()), to);
+      String failure = cluster.operator().move(file.inode, cluster.host(layout.home()), to);
       assertThat(failure).matches("|.*old bytes.*");
     }
     file.check(anyHost());
   }
 
-  private void awaitBackups() throws InterruptedException {
+  private void awaitBackups() {
     for (ModelFile file : files) {
-      hosts.cluster.eventually(
-          () -> assertThat(hosts.layout(file).parts()).noneMatch(ReplicaSet::lacksReplicas));
+      cluster.eventually(
+          () ->
+              assertThat(cluster.operator().layout(file).parts())
+                  .noneMatch(ReplicaSet::lacksReplicas));
     }
   }
 
   /** The victim is a host of the file, or the one from which the reader fetches. */
-  private void losePower(ModelFile fetched, Host reader) throws Exception {
+  private void losePower(ModelFile fetched, NodeHost reader) {
     awaitBackups();
-    Host peer = anyHost();
-    Host victim =
-        random.nextBoolean() ? peer : hosts.cluster.host(any(hosts.layout(fetched).hosts()));
+    NodeHost peer = anyHost();
+    NodeHost victim =
+        random.nextBoolean() ? peer : cluster.host(any(cluster.operator().layout(fetched).hosts()));
     if (victim.equals(reader)) {
       return;
     }
-    hosts.lookUpDirectories(reader);
+    made.lookUpDirectories(reader);
     files.forEach(
         file -> reader.files().attributes(file.inode)); // recalls the victim's directories
     fetched.checkRead(peer, 0, 1);
     fetched.checkRead(reader, 0, 1);
     List<ModelFile> doubtful = files.stream().filter(file -> !survives(file, victim)).toList();
-    steps.add(victim + " loses power with " + doubtful);
+    cluster.tell(victim + " loses power with " + doubtful);
     victim.kill();
     files.forEach(file -> file.descriptors.remove(victim));
     victim.loseMemory();
-    hosts.cluster.endLease(victim);
+    cluster.awaitLeaseEnd(victim);
     for (ModelFile file : List.copyOf(files)) {
       try {
         file.check(reader);
@@ -212,32 +208,30 @@ class SealedModelTest {
     }
     doubtful.forEach(file -> remove(file, reader));
     for (ModelFile file : files) {
-      hosts.cluster.eventually(
-          () -> assertThat(hosts.layout(file).primaries()).doesNotContain(victim.id()));
+      cluster.eventually(
+          () ->
+              assertThat(cluster.operator().layout(file).primaries()).doesNotContain(victim.id()));
     }
-    victim.start();
+    cluster.startAgain(victim);
   }
 
-  private boolean survives(ModelFile file, Host victim) {
-    return hosts.layout(file).parts().stream()
+  private boolean survives(ModelFile file, NodeHost victim) {
+    return cluster.operator().layout(file).parts().stream()
             .noneMatch(part -> part.upToDate().equals(List.of(victim.id())))
-        || hosts.cluster.running().stream()
+        || cluster.running().stream()
             .anyMatch(host -> !host.equals(victim) && hasWhole(host, file));
   }
 
   /** No host and no quota counts anything after all files are removed. */
-  private void finish() throws InterruptedException {
-    Host host = anyHost();
+  private void finish() {
+    NodeHost host = anyHost();
     for (ModelFile file : List.copyOf(files)) {
       file.check(host);
       remove(file, host);
     }
-    for (Host one : hosts.cluster.running()) {
-      hosts.cluster.eventually(() -> assertThat(one.memory().allocatedBytes()).isZero());
+    for (NodeHost one : cluster.running()) {
+      cluster.eventually(() -> assertThat(one.lent().status().allocatedBytes()).isZero());
     }
-    hosts.cluster.eventually(
-        () ->
-            assertThat(hosts.cluster.quotas().check(new QuotaMessages.Check(false)).right())
-                .isTrue());
+    cluster.eventually(() -> assertThat(cluster.operator().checkQuotas().right()).isTrue());
   }
 }

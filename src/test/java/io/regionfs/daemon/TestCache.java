@@ -5,7 +5,6 @@ import static io.regionfs.daemon.ModelFile.O_RDONLY;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.admin.CacheMessages;
-import io.regionfs.daemon.InProcessCluster.Host;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
@@ -13,10 +12,14 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.posix.Memory;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.Random;
 
@@ -24,16 +27,18 @@ import java.util.Random;
 final class TestCache {
   final Path origin;
   final InodeId top;
+  private final SimulatedCluster cluster;
 
   /** Adds the cache, without its files. */
-  TestCache(Host host, Path origin) {
-    this(host, origin, 0755, false);
+  TestCache(SimulatedCluster cluster, NodeHost host, Path origin) {
+    this(cluster, host, origin, 0755, false);
   }
 
   /**
    * @param mode of the directory before it becomes a cache
    */
-  TestCache(Host host, Path origin, int mode, boolean share) {
+  TestCache(SimulatedCluster cluster, NodeHost host, Path origin, int mode, boolean share) {
+    this.cluster = cluster;
     this.origin = origin;
     this.top = host.files().makeDirectory(InodeId.ROOT, Name.of("cache"), mode, CALLER).inode();
     host.files().sync();
@@ -42,30 +47,34 @@ final class TestCache {
   }
 
   @CanIgnoreReturnValue
-  CacheMessages.Import refresh(Host host) throws InterruptedException {
+  CacheMessages.Import refresh(NodeHost host) {
     CacheMessages.Import state = host.caches().refresh(new CacheMessages.Refresh(top.value(), 0));
     while (!state.finished()) {
-      Thread.sleep(2);
+      cluster.pass(Duration.ofMillis(10));
       state = host.caches().refresh(new CacheMessages.Refresh(top.value(), state.host()));
     }
     return state;
   }
 
-  CacheMessages.Cache listed(Host host) {
+  CacheMessages.Cache listed(NodeHost host) {
     return host.caches().list().caches().get(0);
   }
 
   /** Writes random bytes into a file of the origin, in place if it exists. */
   @CanIgnoreReturnValue
-  static byte[] write(Path file, int size, long seed) throws IOException {
+  static byte[] write(Path file, int size, long seed) {
     byte[] bytes = new byte[size];
     new Random(seed).nextBytes(bytes);
-    Files.createDirectories(Objects.requireNonNull(file.getParent()));
-    Files.write(file, bytes);
+    try {
+      Files.createDirectories(Objects.requireNonNull(file.getParent()));
+      Files.write(file, bytes);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
     return bytes;
   }
 
-  InodeId inode(Host host, String path) {
+  InodeId inode(NodeHost host, String path) {
     InodeId inode = top;
     for (String name : path.split("/", -1)) {
       inode = host.files().lookup(inode, Name.of(name)).inode();
@@ -74,13 +83,13 @@ final class TestCache {
   }
 
   /** In octal; the path is empty for the top directory. */
-  String mode(Host host, String path) {
+  String mode(NodeHost host, String path) {
     return Integer.toOctalString(
         host.files().attributes(path.isEmpty() ? top : inode(host, path)).mode());
   }
 
   /** Resolves the path once more if the file was replaced meanwhile, as the kernel does. */
-  OpenFile open(Host host, String path) {
+  OpenFile open(NodeHost host, String path) {
     try {
       return host.files().open(inode(host, path), O_RDONLY, CALLER);
     } catch (FsException e) {
@@ -91,13 +100,13 @@ final class TestCache {
     }
   }
 
-  byte[] read(Host host, String path) {
+  byte[] read(NodeHost host, String path) {
     try (OpenFile file = open(host, path)) {
       return read(host, file);
     }
   }
 
-  static byte[] read(Host host, OpenFile file) {
+  static byte[] read(NodeHost host, OpenFile file) {
     ByteArrayOutputStream found = new ByteArrayOutputStream();
     try (TransferBuffer buffer = host.files().newBuffer(ModelFile.REQUEST_BYTES)) {
       for (long at = 0; found.size() == at; at += ModelFile.REQUEST_BYTES) {

@@ -4,6 +4,7 @@ import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
 import io.regionfs.client.Transports;
+import io.regionfs.daemon.CacheControl;
 import io.regionfs.daemon.NodeCore;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.fs.RegionFileSystem;
@@ -83,6 +84,10 @@ public final class NodeHost extends Host {
 
   public LentMemory lent() {
     return node().core.lent();
+  }
+
+  public CacheControl caches() {
+    return node().core.caches();
   }
 
   public boolean isUp() {

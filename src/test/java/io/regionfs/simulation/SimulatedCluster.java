@@ -108,25 +108,24 @@ public final class SimulatedCluster implements AutoCloseable {
     return host;
   }
 
-  /** Starts another node, and waits until it has joined. */
+  /** Starts another node, and waits until all nodes know it. */
   public NodeHost add(long memoryBytes, String... mountOptions) {
     NodeHost host = newHost(memoryBytes, List.of(mountOptions));
-    host.start();
-    awaitUp(host);
+    startAgain(host);
     return host;
   }
 
   /** Starts more nodes, and waits until all nodes know them. */
   public void addAll(int count, long memoryBytes, String... mountOptions) {
     for (int i = 0; i < count; i++) {
-      awaitKnown(add(memoryBytes, mountOptions), true);
+      var unused = add(memoryBytes, mountOptions);
     }
   }
 
   /** Starts a node that has ended, and waits until all nodes know it. */
   public void startAgain(NodeHost host) {
     host.start();
-    awaitUp(host);
+    eventually(() -> assertThat(host.isUp()).as("%s has started", host).isTrue());
     awaitKnown(host, true);
   }
 
@@ -135,8 +134,11 @@ public final class SimulatedCluster implements AutoCloseable {
     awaitKnown(ended, false);
   }
 
-  private void awaitUp(NodeHost host) {
-    eventually(() -> assertThat(host.isUp()).as("%s has started", host).isTrue());
+  /**
+   * Waits until each node has reported its memory in a renewal, and all others have heard of it.
+   */
+  public void awaitRenewals() {
+    pass(MetadataOptions.DEFAULT_LEASE.dividedBy(2));
   }
 
   private void awaitKnown(NodeHost host, boolean alive) {
@@ -202,6 +204,21 @@ public final class SimulatedCluster implements AutoCloseable {
   /** Adds a line to the story that a failure tells. */
   public void tell(String text) {
     scheduler.story.tell("", text);
+  }
+
+  /** Runs the steps of a random test. If they fail, the error tells the story up to there. */
+  public void runWithStory(Runnable steps) {
+    try {
+      steps.run();
+    } catch (RuntimeException | AssertionError e) {
+      scheduler.story.fail(e);
+    }
+    checkStory();
+  }
+
+  /** A hash of all messages and transfers so far. Two runs of a seed have the same. */
+  public long trace() {
+    return scheduler.story.trace();
   }
 
   /** The clock and the threads for a test's own code. */
