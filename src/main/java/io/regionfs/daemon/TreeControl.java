@@ -15,6 +15,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
+import io.regionfs.proto.FileType;
 import io.regionfs.rpc.RpcTransport;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -56,7 +57,14 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
       }
       DirectoryPage page = page(new InodeId(directories.get(done)), after);
       for (DirectoryEntry entry : page.getEntriesList()) {
-        entries.add(describe(done, entry));
+        // Asking for a directory would end its delegation.
+        DirectoryEntry known =
+            entry.getType() == FileType.FILE_TYPE_DIRECTORY
+                ? entry
+                : metadata.completed(entry).orElse(null);
+        if (known != null) {
+          entries.add(describe(done, known));
+        }
         after = entry.getCookie();
       }
       if (page.getLast()) {

@@ -40,6 +40,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -584,7 +585,10 @@ public final class MetadataClient implements Metadata {
     commands.send(Operation.newBuilder().setForgetNode(node.value()));
   }
 
-  /** As {@link #list}, with the attributes of the entries. Nothing of it is cached. */
+  /**
+   * As {@link #list}, with the attributes of the entries, except those that are delegated or being
+   * changed. Nothing of it is cached.
+   */
   public io.regionfs.proto.DirectoryPage listWithAttributes(InodeId directory, long afterCookie) {
     ListQuery list =
         ListQuery.newBuilder()
@@ -594,6 +598,22 @@ public final class MetadataClient implements Metadata {
             .setAttributes(true)
             .build();
     return ask(Query.newBuilder().setList(list)).getPage();
+  }
+
+  /** Asks for the attributes that such a listing has left out. Empty if the inode is gone. */
+  public Optional<DirectoryEntry> completed(DirectoryEntry entry) {
+    if (entry.hasAttributes()) {
+      return Optional.of(entry);
+    }
+    try {
+      Reply reply = ask(Query.newBuilder().setAttributesOf(entry.getInode()));
+      return Optional.of(entry.toBuilder().setAttributes(reply.getAttributes()).build());
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return Optional.empty();
+    }
   }
 
   /** Changes the tree of a cache. Returns the subdirectories among the entries. */

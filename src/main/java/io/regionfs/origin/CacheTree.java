@@ -88,7 +88,9 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
     do {
       page = metadata.listWithAttributes(directory, after);
       for (DirectoryEntry entry : page.getEntriesList()) {
-        all.put(text(entry.getName()), Messages.attributes(entry.getAttributes()));
+        metadata
+            .completed(entry)
+            .ifPresent(it -> all.put(text(it.getName()), Messages.attributes(it.getAttributes())));
         after = entry.getCookie();
       }
     } while (!page.getLast());

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.admin.FileMessages;
+import io.regionfs.model.AttributeChange;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -72,6 +73,23 @@ class HurtPartsTest {
     file.descriptors.put(home, home.files().open(file.inode, O_RDWR, CALLER));
 
     assertThat(emptyParts()).isEmpty();
+  }
+
+  @Test
+  void aListingShowsThePartsOfAFileThatIsBeingChanged() {
+    cluster.awaitRenewals();
+    assertThat(second.files().attributes(file.inode).size()).isEqualTo(3); // for a lease
+    Runnable release = cluster.network.hold(call -> call.request().hasRecall());
+    AttributeChange chmod = new AttributeChange(0600, null, null, null, null, null);
+    var changed = cluster.inBackground(() -> home.files().setAttributes(file.inode, chmod));
+    cluster.pass(Duration.ofMillis(300));
+
+    var listed = cluster.inBackground(this::emptyParts);
+    cluster.pass(Duration.ofMillis(300));
+    assertThat(changed).isNotDone();
+    release.run();
+
+    assertThat(cluster.join(listed)).containsExactly(1);
   }
 
   @Test

@@ -201,6 +201,25 @@ class OriginCacheTest {
     assertThat(again.added() + again.replaced() + again.removed()).isZero();
   }
 
+  @Test
+  void aRefreshWaitsForAFileThatIsBeingReplaced() {
+    TestCache.write(origin.resolve("file"), 10, 1);
+    TestCache cache = add();
+    assertThat(cache.read(second, "file")).hasSize(10);
+    byte[] changed = TestCache.write(origin.resolve("file"), 11, 2);
+    Runnable release = cluster.network.hold(call -> call.request().hasRecall());
+    var replacing = cluster.inBackground(() -> cache.refresh(first));
+    cluster.pass(Duration.ofMillis(300));
+
+    var meanwhile = cluster.inBackground(() -> cache.refresh(third));
+    cluster.pass(Duration.ofMillis(300));
+    release.run();
+
+    assertThat(cluster.join(replacing).failed()).isZero();
+    assertThat(cluster.join(meanwhile).failed()).isZero();
+    assertThat(cache.read(second, "file")).isEqualTo(changed);
+  }
+
   private static void chmod(Path path, String permissions) throws IOException {
     Files.setPosixFilePermissions(path, PosixFilePermissions.fromString(permissions));
   }
