@@ -75,7 +75,6 @@ public final class Node implements ServingProcess {
   private String lostMemory = "";
   private String openPorts = "";
   private @Nullable EmbeddedMetadata embedded;
-  private @Nullable Ports ports;
   private @Nullable NodeCore core;
   private @Nullable FuseMount mount;
   private @Nullable Checkpointer checkpointer;
@@ -178,7 +177,6 @@ public final class Node implements ServingProcess {
         Transports.open(lifetimes, selection, secret, readOnlyHost(), options.flags().timeout());
     MeterRegistry registry = registry();
     Ports ports = openPorts(transports, selection.address());
-    this.ports = ports;
     MetadataClient metadata = openMetadata(transports, ports.calls().address(), registry, state);
     Session session = join(transports, metadata, state, ports);
     records.requests().joinedAs(session.node());

@@ -6,6 +6,7 @@ import static io.regionfs.daemon.ModelFile.O_RDWR;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.daemon.ModelFile.Place;
 import io.regionfs.fs.FileSystem;
@@ -98,7 +99,8 @@ final class EvictionModel {
     kept.keySet().forEach(file -> file.check(here));
   }
 
-  private void create() {
+  @CanIgnoreReturnValue
+  private ModelFile create() {
     Place place = new Place(cache, Name.of("f" + names++));
     byte[] bytes = new byte[1 + random.nextInt(MOST_FILE_BYTES)];
     random.nextBytes(bytes);
@@ -111,6 +113,7 @@ final class EvictionModel {
     file.check(here);
     file.close(here);
     cached.add(file);
+    return file;
   }
 
   private void unlessEvicted(ModelFile file, String what, Runnable call) {
@@ -198,6 +201,10 @@ final class EvictionModel {
   /** Files were evicted, and no host keeps anything of them. */
   void finish() {
     List.copyOf(kept.keySet()).forEach(this::release);
+    // Losses of power may have made all the room so far.
+    for (long written = 0; written <= HOSTS * MEMORY_BYTES; ) {
+      written += create().image.size();
+    }
     checkAll();
     assertThat(cluster.operator().metadata().evictingDirectories().get(0).getEvicted())
         .isPositive();

@@ -19,7 +19,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Objects;
 import java.util.Random;
 
@@ -67,7 +69,12 @@ final class TestCache {
     new Random(seed).nextBytes(bytes);
     try {
       Files.createDirectories(Objects.requireNonNull(file.getParent()));
+      Instant before = Files.exists(file) ? Files.getLastModifiedTime(file).toInstant() : null;
       Files.write(file, bytes);
+      if (before != null) {
+        // An import waits in simulated time for the kernel's clock to tick, which is in vain.
+        Files.setLastModifiedTime(file, FileTime.from(before.plusSeconds(1)));
+      }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -12,7 +12,6 @@ import io.regionfs.fs.WatchedMetadata.Trap;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
-import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -48,7 +47,7 @@ class FileLocksTest {
   private OpenFile there;
 
   FileLocksTest() throws IOException {
-    service = new TestService(new LocalTransport());
+    service = new TestService();
     watched = new WatchedMetadata(service.metadata(1));
     FsOptions options = new FsOptions("by hand", true);
     NodeLease lease = new NodeLease(() -> true, lostLeases::get, () -> lostBeforeJoin.getAsLong());

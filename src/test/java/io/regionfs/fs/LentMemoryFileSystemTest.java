@@ -15,7 +15,6 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
-import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.threads.SystemEnvironment;
@@ -57,7 +56,7 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
             fabric(),
             TestService.loopback(0),
             buffers::newBuffer);
-    service = new TestService(new LocalTransport());
+    service = new TestService();
     one = node(memory, 1);
     two = node(memory, 2);
   }

@@ -7,7 +7,6 @@ import io.regionfs.fs.pages.TwinEvictor;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
@@ -16,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class OpenInodesTest {
   @Test
   void aRemovedFileThatNoProgramHasOpenIsMissingAndNotStale() throws IOException {
-    try (TestService service = new TestService(new LocalTransport());
+    try (TestService service = new TestService();
         TwinEvictor evictor = new TwinEvictor(SystemEnvironment.ofProcess(), 1 << 20)) {
       WatchedMetadata watched = new WatchedMetadata(service.metadata(1));
       PassthroughPolicy policy =

@@ -1,6 +1,7 @@
 package io.regionfs.fs;
 
 import static io.regionfs.fs.Files.refusal;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.Attributes;
@@ -10,8 +11,7 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
-import io.regionfs.rpc.local.LocalTransport;
-import io.regionfs.threads.SystemEnvironment;
+import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.AfterEach;
@@ -21,33 +21,29 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** The attribute {@code regionfs.home} of directories. */
 class PlacementTest {
+  private static final long MEMORY_BYTES = 16 << 20;
+  private static final NodeId ONE = new NodeId(1);
+  private static final NodeId TWO = new NodeId(2);
   private static final byte[] HOME = bytes("regionfs.home");
 
-  private final TestService service = new TestService(new LocalTransport());
-  private final FakeRegions regions = new FakeRegions();
-  private final RegionFileSystem one = node(1);
-  private final RegionFileSystem two = node(2);
+  private final SimulatedCluster cluster = new SimulatedCluster(SEED);
+  private final RegionFileSystem one = add(MEMORY_BYTES);
+  private final RegionFileSystem two = add(MEMORY_BYTES);
   private final InodeId directory =
       one.makeDirectory(InodeId.ROOT, Name.of("d"), 0755, Files.CALLER).inode();
   private int names;
 
   PlacementTest() throws IOException {}
 
-  private RegionFileSystem node(int number) {
-    return new RegionFileSystem(
-        SystemEnvironment.ofProcess(),
-        service.metadata(number),
-        regions,
-        service.id(number),
-        new FsOptions("by hand", true),
-        EndlessLease.HELD);
+  private RegionFileSystem add(long memoryBytes, String... mountOptions) {
+    RegionFileSystem files = cluster.add(memoryBytes, mountOptions).files();
+    cluster.awaitRenewals();
+    return files;
   }
 
   @AfterEach
-  void close() {
-    one.close();
-    two.close();
-    service.close();
+  void close() throws IOException {
+    cluster.close();
   }
 
   private static byte[] bytes(String text) {
@@ -69,9 +65,9 @@ class PlacementTest {
 
   @Test
   void filesGoWhereTheirDirectorySays() {
-    assertThat(homeOfNew(one, directory)).isEqualTo(service.id(1));
+    assertThat(homeOfNew(one, directory)).isEqualTo(ONE);
     set(one, directory, "node2");
-    assertThat(homeOfNew(one, directory)).isEqualTo(service.id(2));
+    assertThat(homeOfNew(one, directory)).isEqualTo(TWO);
     assertThat(one.xattr(directory, bytes("user.regionfs.home"))).isEqualTo(bytes("node2"));
     assertThat(one.xattrNames(directory)).isEmpty();
   }
@@ -79,13 +75,13 @@ class PlacementTest {
   @Test
   void aChangeByAnotherHostIsFollowedAtOnce() {
     set(one, directory, "node1");
-    assertThat(homeOfNew(two, directory)).isEqualTo(service.id(1));
+    assertThat(homeOfNew(two, directory)).isEqualTo(ONE);
     set(one, directory, "here");
-    assertThat(homeOfNew(two, directory)).isEqualTo(service.id(2));
+    assertThat(homeOfNew(two, directory)).isEqualTo(TWO);
     set(one, directory, "node1");
-    assertThat(homeOfNew(two, directory)).isEqualTo(service.id(1));
+    assertThat(homeOfNew(two, directory)).isEqualTo(ONE);
     one.removeXattr(directory, HOME);
-    assertThat(homeOfNew(two, directory)).isEqualTo(service.id(2));
+    assertThat(homeOfNew(two, directory)).isEqualTo(TWO);
     assertThat(refusal(() -> one.removeXattr(directory, HOME))).contains(Errno.ENODATA);
   }
 
@@ -94,8 +90,8 @@ class PlacementTest {
     set(one, directory, "node2");
     InodeId below = one.makeDirectory(directory, Name.of("e"), 0755, Files.CALLER).inode();
     one.removeXattr(directory, HOME);
-    assertThat(homeOfNew(one, below)).isEqualTo(service.id(2));
-    assertThat(homeOfNew(one, directory)).isEqualTo(service.id(1));
+    assertThat(homeOfNew(one, below)).isEqualTo(TWO);
+    assertThat(homeOfNew(one, directory)).isEqualTo(ONE);
   }
 
   @Test
@@ -110,29 +106,19 @@ class PlacementTest {
   /** A client of the cluster without a mount. */
   @Test
   void whoLendsNothingMakesFilesElsewhere() {
-    regions.room = false;
-    InodeId file = new Files(one).make("a", "text");
+    InodeId file = new Files(add(0)).make("a", "text");
     assertThat(new Files(two).content(file)).isEqualTo("text");
   }
 
   @Test
   void aMountGivesItsFilesCopiesUnlessTheirDirectorySaysSomethingElse() {
-    FsOptions options = new FsOptions("x", true, Coherence.OPEN, Lifetime.FILE, true, 2);
-    try (RegionFileSystem safe =
-        new RegionFileSystem(
-            SystemEnvironment.ofProcess(),
-            service.metadata(3),
-            regions,
-            service.id(3),
-            options,
-            EndlessLease.HELD)) {
-      assertThat(wantedOfNew(safe, directory)).isEqualTo(2);
-      assertThat(wantedOfNew(one, directory)).isEqualTo(1);
-      one.setXattr(directory, bytes("regionfs.replicas"), bytes("1"), 0, Files.CALLER);
-      assertThat(wantedOfNew(safe, directory)).isEqualTo(1);
-      one.setXattr(directory, bytes("regionfs.replicas"), bytes("3"), 0, Files.CALLER);
-      assertThat(wantedOfNew(safe, directory)).isEqualTo(3);
-    }
+    RegionFileSystem safe = add(MEMORY_BYTES, "replicas=2");
+    assertThat(wantedOfNew(safe, directory)).isEqualTo(2);
+    assertThat(wantedOfNew(one, directory)).isEqualTo(1);
+    one.setXattr(directory, bytes("regionfs.replicas"), bytes("1"), 0, Files.CALLER);
+    assertThat(wantedOfNew(safe, directory)).isEqualTo(1);
+    one.setXattr(directory, bytes("regionfs.replicas"), bytes("3"), 0, Files.CALLER);
+    assertThat(wantedOfNew(safe, directory)).isEqualTo(3);
   }
 
   @Test

@@ -12,7 +12,6 @@ import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
-import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -34,7 +33,7 @@ class PrivilegeRemovalTest {
   private final InodeId inode;
 
   PrivilegeRemovalTest() throws IOException {
-    service = new TestService(new LocalTransport());
+    service = new TestService();
     watched = new WatchedMetadata(service.metadata(1));
     fs =
         new RegionFileSystem(

@@ -16,7 +16,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.testing.Polling;
 import io.regionfs.threads.ManualEnvironment;
 import io.regionfs.threads.SystemEnvironment;
@@ -58,7 +57,7 @@ class RegionFileSystemTest extends SharedPagesContract {
   private final Files files;
 
   RegionFileSystemTest() throws IOException {
-    service = new TestService(new LocalTransport());
+    service = new TestService();
     watched = new WatchedMetadata(service.metadata(1));
     FsOptions options =
         new FsOptions("by hand", true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1);

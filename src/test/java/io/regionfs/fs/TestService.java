@@ -13,6 +13,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -20,10 +21,14 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 
-/** A metadata service that two nodes have joined: "node1", "node2". */
+/**
+ * A metadata service with the clients "node1" and "node2", for unit tests that build filesystems
+ * from fakes and call them from real threads. No lease expires here, and nothing is delegated.
+ * Tests of whole nodes use {@code SimulatedCluster}.
+ */
 @SuppressWarnings("MustBeClosedChecker") // closed in close()
 public final class TestService implements AutoCloseable {
-  static final Membership.Load LOAD = new Membership.Load(1000, 400, 1, "none");
+  private static final Membership.Load LOAD = new Membership.Load(1000, 400, 1, "none");
   private static final MetadataOptions OPTIONS =
       new MetadataOptions("test", "here", Duration.ofHours(1));
 
@@ -33,9 +38,12 @@ public final class TestService implements AutoCloseable {
   private final Host one;
   private final Host two;
 
-  /** Nodes that neither answer calls nor lend memory. Closes the transport with itself. */
-  public TestService(RpcTransport transport) throws IOException {
-    this(transport, identity(1, loopback(1), loopback(1)), identity(2, loopback(2), loopback(2)));
+  /** Nodes that neither answer calls nor lend memory. */
+  public TestService() throws IOException {
+    this(
+        new LocalTransport(),
+        identity(1, loopback(1), loopback(1)),
+        identity(2, loopback(2), loopback(2)));
   }
 
   /** Closes the transport with itself. */
@@ -100,8 +108,7 @@ public final class TestService implements AutoCloseable {
 
     Host(Membership.Identity identity) {
       this.identity = identity;
-      this.membership = Membership.join(metadata, identity);
-      membership.start(() -> LOAD, this);
+      join();
     }
 
     private void join() {

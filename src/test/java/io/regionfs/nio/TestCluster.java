@@ -14,7 +14,6 @@ import io.regionfs.model.Caller;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.Closeable;
 import java.io.IOException;
@@ -29,7 +28,10 @@ import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Two hosts of one cluster within this process. Programs on them use the provider. */
+/**
+ * The provider on two filesystems that share regions in the heap. It has threads of its own, for
+ * watches and asynchronous channels, so the simulator cannot run it.
+ */
 final class TestCluster implements AutoCloseable {
   private static final ClusterAddress ADDRESS = new ClusterAddress(List.of("alpha:7470"));
 
@@ -53,7 +55,7 @@ final class TestCluster implements AutoCloseable {
         other == null
             ? new ClusterFileSystemProvider((address, settings) -> new Member(1))
             : other.provider;
-    service = new TestService(new LocalTransport());
+    service = new TestService();
     one = node(1);
     two = node(2);
   }
