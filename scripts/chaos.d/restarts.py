@@ -30,6 +30,7 @@ REGIONFS = str(Path(__file__).resolve().parents[1] / "regionfs")
 PATIENCE = 120
 PAGE = 4096
 LARGE = 1 << 20
+LISTED = [f"{number:0200}" for number in range(400)]
 
 # A program prepares, and then yields after each step. It gets its own host's mount, and the other's.
 Program = Callable[[Path, Path], Iterator[None]]
@@ -104,16 +105,12 @@ def removed_files(here: Path, other: Path) -> Iterator[None]:
 
 
 def directory_stream(here: Path, _: Path) -> Iterator[None]:
-    (here / "listed").mkdir()
-    wanted = sorted(f"{number:0200}" for number in range(400))
-    for name in wanted:
-        os.mkfifo(here / "listed" / name)
     while True:
         found = []
         for entry in os.scandir(here / "listed"):
             found.append(entry.name)
             yield
-        expect(sorted(found), wanted)
+        expect(sorted(found), LISTED)
 
 
 def mapping(here: Path, other: Path) -> Iterator[None]:
@@ -309,6 +306,10 @@ def kill_during_large_write(node: int, file: int) -> None:
 
 def hurt(options: argparse.Namespace, work: Path, workers: list[Worker]) -> None:
     a, b = work / "a", work / "b"
+    # Before the programs start: beside them, so many calls in a row take most of a short run.
+    (a / "listed").mkdir()
+    for name in LISTED:
+        os.mkfifo(a / "listed" / name)
     made_at(b, "turns", bytes(PAGE))
     overwritten = os.open(a / made_at(b, "overwritten", bytes(LARGE)), os.O_RDWR | os.O_DIRECT)
     workers += [Worker(name, program, (a, b), options.rest) for name, program in ON_A.items()]

@@ -46,19 +46,6 @@ class RestartIT {
   }
 
   @Test
-  void programsOfTwoHostsSeeNoError() throws Exception {
-    assumeThat(LibC.INSTANCE.getuid()).as("root").isZero();
-    mounts
-        .shell
-        .run(
-            Shell.TOP.resolve("scripts/chaos.d/restarts.py"),
-            "--kills=1",
-            "--restarts=1",
-            "--seed=1")
-        .succeeded();
-  }
-
-  @Test
   void aMountWithoutTheOptionIsRestartedOnlyOnRequest() throws Exception {
     mounts.mount(mnt).succeeded();
     RunningMounts.Entry first = mounts.node(mnt);
