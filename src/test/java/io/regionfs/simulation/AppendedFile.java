@@ -41,10 +41,10 @@ final class AppendedFile extends SharedFile {
   }
 
   @Override
-  void use(Program program, OpenFile file, boolean mayWrite) {
-    if (mayWrite && !isFull() && !scheduler.oneIn(4)) {
+  void use(Program program, OpenFile file, boolean mayWrite, int choice) {
+    if (mayWrite && !isFull() && choice < 9) {
       append(program, file);
-    } else if (scheduler.oneIn(2)) {
+    } else if (choice % 2 == 0) {
       readAll(program, file);
     } else {
       stat(program);

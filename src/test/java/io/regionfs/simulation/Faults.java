@@ -39,6 +39,10 @@ final class Faults {
   private final List<Kind> kinds = new ArrayList<>();
   private final List<Runnable> cures = new ArrayList<>();
   private final Duration longestPause;
+
+  /** Under many faults at once, few calls get far. */
+  private final int mostAtOnce;
+
   private CompletableFuture<Void> nextChange = new CompletableFuture<>();
   private boolean over;
   private long curedAt = Long.MIN_VALUE / 2;
@@ -56,7 +60,8 @@ final class Faults {
     while (kinds.isEmpty()) {
       Stream.of(Kind.values()).filter(kind -> scheduler.oneIn(3)).forEach(kinds::add);
     }
-    longestPause = Duration.ofSeconds(2 + scheduler.random.nextInt(15));
+    longestPause = Duration.ofSeconds(1 + scheduler.random.nextInt(5));
+    mostAtOnce = scheduler.oneOf(List.of(1, 1, 2, 2, 5));
   }
 
   void begin() {
@@ -65,6 +70,10 @@ final class Faults {
   }
 
   private void planNext() {
+    if (powerless || cures.size() >= mostAtOnce) {
+      var unused = nextChange.thenRun(this::planNext);
+      return;
+    }
     at(
         scheduler.someNanos(Duration.ofMillis(200), longestPause),
         (host, peer) -> {
@@ -131,7 +140,12 @@ final class Faults {
     reconnect.run();
     host.start();
     curedAt = scheduler.now();
-    scheduler.after(AFTERMATH.toNanos(), () -> powerless = false);
+    scheduler.after(
+        AFTERMATH.toNanos(),
+        () -> {
+          powerless = false;
+          onChange("other faults may follow");
+        });
   }
 
   /** A program's pause. It may end early when a fault begins or ends, which matters most. */
@@ -144,8 +158,9 @@ final class Faults {
 
   private void onChange(String what) {
     scheduler.story.tell("", what);
-    nextChange.complete(null);
+    CompletableFuture<Void> present = nextChange;
     nextChange = new CompletableFuture<>();
+    present.complete(null);
   }
 
   /** No call fails unless a host has lost its process or its lease. */

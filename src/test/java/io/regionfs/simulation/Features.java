@@ -1,6 +1,8 @@
 package io.regionfs.simulation;
 
+import java.util.Collections;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * What a seed combines.
@@ -20,26 +22,38 @@ record Features(
     boolean moves,
     boolean powerLoss) {
   enum Load {
-    NAMES,
-    QUOTA_OF_FILES,
-    APPENDS,
-    OVERWRITES,
-    LOCKS
+    NAMES(2),
+    QUOTA_OF_FILES(1),
+    APPENDS(4),
+    OVERWRITES(2),
+    LOCKS(2);
+
+    private final int weight;
+
+    Load(int weight) {
+      this.weight = weight;
+    }
   }
 
   static Features of(Scheduler scheduler) {
-    int nodes = scheduler.oneOf(List.of(2, 2, 3, 3, 3, 4, 4, 5, 8));
-    int copies = Math.min(nodes, scheduler.oneOf(List.of(1, 1, 2, 2, 3)));
-    List<Load> all = List.of(Load.values());
+    int copies = scheduler.oneOf(List.of(1, 1, 1, 2, 2, 2, 2, 3));
+    boolean stripes = scheduler.oneIn(3);
+    int nodes =
+        Math.max(
+            stripes ? 2 * copies : copies, scheduler.oneOf(List.of(2, 2, 3, 3, 3, 3, 4, 4, 5, 8)));
+    List<Load> weighted =
+        Stream.of(Load.values())
+            .flatMap(load -> Collections.nCopies(load.weight, load).stream())
+            .toList();
     return new Features(
-        scheduler.oneIn(15) ? all : List.of(scheduler.oneOf(all)),
+        scheduler.oneIn(20) ? List.of(Load.values()) : List.of(scheduler.oneOf(weighted)),
         nodes,
         copies,
-        2 * copies <= nodes && scheduler.oneIn(2),
+        stripes,
+        scheduler.oneIn(4),
         scheduler.oneIn(4),
         scheduler.oneIn(3),
-        scheduler.oneIn(3),
-        scheduler.oneIn(3));
+        scheduler.oneIn(4));
   }
 
   /** The loads on the bytes of files. */

@@ -35,6 +35,9 @@ final class FileTree {
   /** Those that programs can choose. */
   private final List<SharedFile> current = new ArrayList<>();
 
+  /** Those that are removed when nobody uses them any more. */
+  private final List<SharedFile> retired = new ArrayList<>();
+
   private final List<SharedFile> all = new ArrayList<>();
 
   private interface Calls {
@@ -49,7 +52,7 @@ final class FileTree {
     this.faults = faults;
     this.top = top;
     mostFiles = scheduler.oneOf(List.of(1, 2, 4));
-    replacedOneIn = scheduler.oneOf(List.of(3, 20, 200));
+    replacedOneIn = scheduler.oneOf(List.of(3, 30, 1000, 1000));
     if (features.stripes()) {
       Programs.setAttribute(node, top, "stripe", "2x64K");
     }
@@ -73,7 +76,19 @@ final class FileTree {
     }
     List<SharedFile> full = current.stream().filter(SharedFile::isFull).toList();
     if (current.size() > mostFiles || (!full.isEmpty() && scheduler.oneIn(5))) {
-      remove(program, scheduler.oneOf(full.isEmpty() ? current : full));
+      SharedFile file = scheduler.oneOf(full.isEmpty() ? current : full);
+      current.remove(file);
+      if (scheduler.oneIn(4)) {
+        remove(program, file);
+      } else {
+        retired.add(file);
+      }
+    }
+    SharedFile idle = retired.stream().filter(file -> file.users == 0).findFirst().orElse(null);
+    if (idle != null) {
+      retired.remove(idle);
+      readAll(program, idle);
+      remove(program, idle);
     }
   }
 
@@ -133,10 +148,14 @@ final class FileTree {
     long lostLeases = program.node.membership().lostLeases();
     try (opened) {
       // Calls of a burst follow each other so soon that a host gets a write lease.
-      Duration longest = Duration.ofMillis(scheduler.oneOf(List.of(5, 600, 600, 3000)));
-      for (int i = scheduler.oneOf(List.of(0, 1, 1, 3, 30)); i > 0; i--) {
+      Duration longest = Duration.ofMillis(scheduler.oneOf(List.of(5, 50, 600, 600, 600, 10_000)));
+      int choice = scheduler.random.nextInt(SharedFile.CHOICES);
+      int changesOneIn = scheduler.oneOf(List.of(1, 30));
+      for (int i = scheduler.oneOf(List.of(0, 1, 3, 10, 30)); i > 0; i--) {
         faults.rest(program.node.process(), scheduler.someNanos(longest.dividedBy(1000), longest));
-        file.use(program, opened, mayWrite);
+        file.use(program, opened, mayWrite, choice);
+        choice =
+            scheduler.oneIn(changesOneIn) ? scheduler.random.nextInt(SharedFile.CHOICES) : choice;
       }
       faults.rest(program.node.process(), scheduler.someNanos(Duration.ofNanos(50_000), longest));
       file.tell(program, "close");
@@ -151,7 +170,6 @@ final class FileTree {
   }
 
   private void remove(Program program, SharedFile file) throws InterruptedException {
-    current.remove(file);
     file.removed = true;
     file.tell(program, "unlink");
     tolerate(program, file, () -> program.node.files().unlink(file.directory, file.name));
@@ -159,6 +177,7 @@ final class FileTree {
 
   private void tolerate(Program program, SharedFile file, Calls calls) throws InterruptedException {
     long begin = scheduler.now();
+    file.users++;
     try {
       calls.make();
     } catch (FsException e) {
@@ -175,6 +194,7 @@ final class FileTree {
         scheduler.story.fail(file.toString(), e);
       }
     }
+    file.users--;
   }
 
   /** Moves a file to any host, or changes how many hosts keep it. Either may be refused. */
@@ -216,16 +236,20 @@ final class FileTree {
   void readAll(Program program) throws InterruptedException {
     for (SharedFile file : all) {
       if (file.inode != null && !file.removed) {
-        tolerate(
-            program,
-            file,
-            () -> {
-              try (OpenFile opened = open(program, file, false)) {
-                file.readAll(program, opened);
-              }
-            });
+        readAll(program, file);
       }
     }
+  }
+
+  private void readAll(Program program, SharedFile file) throws InterruptedException {
+    tolerate(
+        program,
+        file,
+        () -> {
+          try (OpenFile opened = open(program, file, false)) {
+            file.readAll(program, opened);
+          }
+        });
   }
 
   /** For the same time. */

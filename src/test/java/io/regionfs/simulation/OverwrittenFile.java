@@ -17,25 +17,59 @@ import java.util.Objects;
  * do that only under its lock, and two of them must never both be allowed to write.
  */
 final class OverwrittenFile extends SharedFile {
+  private static final int PUNCH = 6;
+  private static final int TRUNCATE = 7;
+  private static final int FIRST_READ = 8;
+
   private final boolean locked;
   private final List<Register> ranges = new ArrayList<>();
   private final List<Holding> holdings = new ArrayList<>();
 
-  /**
-   * @param lostLeases as before the request
-   */
-  private record Holding(NodeHost.Node node, long lostLeases) {
+  /** Those under which a change has succeeded. */
+  private final List<Holding> proven = new ArrayList<>();
+
+  private final class Holding {
+    final NodeHost.Node node;
+    final long lostLeases;
+
+    /** The {@link Scheduler#moment} at which the request returned. */
+    final long since = scheduler.moment();
+
+    /** The begin of its last change that has succeeded. */
+    long until = -1;
+
+    /**
+     * @param lostLeases as before the request
+     */
+    Holding(NodeHost.Node node, long lostLeases) {
+      this.node = node;
+      this.lostLeases = lostLeases;
+    }
+
     boolean mayWrite() {
       return !node.process().isDead()
           && node.membership().areLocksHeld()
           && node.membership().lostLeases() == lostLeases;
+    }
+
+    /** The lock was this holder's all the time until then, so it was no other's. */
+    void onChangeBegunAt(long begin) {
+      if (until < 0) {
+        proven.add(this);
+      }
+      until = begin;
+      for (Holding other : proven) {
+        if (!other.equals(this) && other.since < until && since < other.until) {
+          fail(node + " and " + other.node + " have written under the same lock");
+        }
+      }
     }
   }
 
   OverwrittenFile(InodeId directory, Name name, Scheduler scheduler, boolean locked) {
     super(directory, name, scheduler);
     this.locked = locked;
-    long offset = 0;
+    long offset = scheduler.oneIn(2) ? 0 : (long) Long.BYTES * scheduler.random.nextInt(20_000);
     for (int i = scheduler.random.nextInt(3); i >= 0; i--) {
       int length = someLength();
       ranges.add(new Register(offset, length, scheduler::moment));
@@ -44,19 +78,20 @@ final class OverwrittenFile extends SharedFile {
   }
 
   @Override
-  void use(Program program, OpenFile file, boolean mayWrite) throws InterruptedException {
+  void use(Program program, OpenFile file, boolean mayWrite, int choice)
+      throws InterruptedException {
     if (locked && mayWrite) {
       useUnderLock(program, file);
     } else {
-      useOnce(program, file, mayWrite);
+      useOnce(program, file, mayWrite ? choice : FIRST_READ);
     }
   }
 
-  private void useOnce(Program program, OpenFile file, boolean mayWrite) {
+  private void useOnce(Program program, OpenFile file, int choice) {
     int index = scheduler.random.nextInt(ranges.size());
     Register range = ranges.get(index);
-    int choice = mayWrite ? scheduler.random.nextInt(20) : Integer.MAX_VALUE;
-    if (choice < 8) {
+
+    if (choice < PUNCH) {
       long number = nextNumber();
       change(
           program,
@@ -64,14 +99,17 @@ final class OverwrittenFile extends SharedFile {
           List.of(range),
           number,
           () -> program.write(file, range.offset, range.length, number, false));
-    } else if (choice == 8) {
+      if (scheduler.oneIn(3)) {
+        read(program, file, range); // before another write hides a loss
+      }
+    } else if (choice == PUNCH) {
       change(
           program,
           "punch " + text(range),
           List.of(range),
           0,
           () -> file.allocate(FallocateMode.PUNCH_HOLE, range.offset, range.length));
-    } else if (choice == 9) {
+    } else if (choice == TRUNCATE) {
       AttributeChange size = new AttributeChange(null, null, null, range.offset, null, null);
       InodeId target = Objects.requireNonNull(inode);
       change(
@@ -87,9 +125,10 @@ final class OverwrittenFile extends SharedFile {
 
   private void useUnderLock(Program program, OpenFile file) throws InterruptedException {
     long owner = nextNumber();
-    Holding own = new Holding(program.node, program.node.membership().lostLeases());
+    long lostLeases = program.node.membership().lostLeases();
     file.lock(new LockRequest(owner, true, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 1), true);
     tell(program, "has the lock");
+    Holding own = new Holding(program.node, lostLeases);
     // A node that was stopped meanwhile may hear of a lock that it has lost already.
     if (own.mayWrite()) {
       ranges.forEach(Register::fence);
@@ -101,11 +140,16 @@ final class OverwrittenFile extends SharedFile {
           i >= 0 || !program.node.membership().isLeaseHeld();
           i--) {
         List<NodeHost.Node> writers =
-            holdings.stream().filter(Holding::mayWrite).map(Holding::node).toList();
+            holdings.stream().filter(Holding::mayWrite).map(one -> one.node).toList();
         if (writers.size() > 1) {
           fail(writers + " hold the same lock");
         }
-        useOnce(program, file, true);
+        int choice = scheduler.random.nextInt(CHOICES);
+        long begin = scheduler.moment();
+        useOnce(program, file, choice);
+        if (choice < FIRST_READ) {
+          own.onChangeBegunAt(begin);
+        }
         program.node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(100)));
       }
     } finally {

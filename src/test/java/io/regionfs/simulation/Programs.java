@@ -18,13 +18,13 @@ import org.jspecify.annotations.Nullable;
  * directories, get them for themselves, and have to give them up.
  */
 final class Programs implements Faults.Losses {
-  private static final int ON_EACH_NODE = 2;
 
   private final Scheduler scheduler;
   private final SimulatedCluster cluster;
   private final Features features;
   private final Faults faults;
   private final List<Directory> directories = new ArrayList<>();
+  private final int onEachNode;
   private final int movesOneIn;
   private final int changesOneIn;
 
@@ -46,6 +46,7 @@ final class Programs implements Faults.Losses {
     this.features = features;
     this.faults = faults;
     this.scheduler = cluster.scheduler;
+    this.onEachNode = 1 + scheduler.random.nextInt(2);
     this.movesOneIn = scheduler.oneOf(List.of(3, 30, 200));
     this.changesOneIn = scheduler.oneOf(List.of(2, 5, 30));
   }
@@ -66,7 +67,7 @@ final class Programs implements Faults.Losses {
   }
 
   private void useNames(NodeHost.Node node) {
-    for (int i = 0; i < ON_EACH_NODE; i++) {
+    for (int i = 0; i < onEachNode; i++) {
       Directory[] current = {scheduler.oneOf(directories)};
       repeat(node, () -> current[0] = workIn(current[0], node));
     }
@@ -79,7 +80,7 @@ final class Programs implements Faults.Losses {
   }
 
   private void useBytes(NodeHost.Node node, FileTree tree) {
-    for (int i = 0; i < ON_EACH_NODE; i++) {
+    for (int i = 0; i < onEachNode; i++) {
       Program program = new Program(node);
       repeat(node, () -> tree.work(program));
     }

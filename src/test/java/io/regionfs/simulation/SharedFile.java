@@ -10,6 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /** A file whose bytes programs of all nodes use at once. A subclass knows what they may see. */
 abstract class SharedFile {
+  static final int CHOICES = 12;
+
   final InodeId directory;
   final Name name;
   final Scheduler scheduler;
@@ -23,16 +25,26 @@ abstract class SharedFile {
   /** Whether a host has lost power with the only copy of a part. */
   boolean lost;
 
+  /** How many programs have it open or are opening it, also killed ones. */
+  int users;
+
+  private final int longOneIn;
   private long lastNumber;
 
   SharedFile(InodeId directory, Name name, Scheduler scheduler) {
     this.directory = directory;
     this.name = name;
     this.scheduler = scheduler;
+    this.longOneIn = scheduler.oneOf(List.of(2, 10, 50));
   }
 
-  /** Makes some calls. */
-  abstract void use(Program program, OpenFile file, boolean mayWrite) throws InterruptedException;
+  /**
+   * Makes some calls.
+   *
+   * @param choice which ones; below {@link #CHOICES}
+   */
+  abstract void use(Program program, OpenFile file, boolean mayWrite, int choice)
+      throws InterruptedException;
 
   abstract void readAll(Program program, OpenFile file);
 
@@ -49,7 +61,8 @@ abstract class SharedFile {
 
   /** Whole words: often a few, sometimes more than a stripe. */
   final int someLength() {
-    int most = scheduler.oneOf(List.of(8, 8, 512, 512, 4096, 20_000));
+    int most =
+        scheduler.oneOf(scheduler.oneIn(longOneIn) ? List.of(4096, 20_000) : List.of(8, 512));
     return Long.BYTES * (1 + scheduler.random.nextInt(most));
   }
 
