@@ -150,7 +150,7 @@ final class Faults {
 
   /** A program's pause. It may end early when a fault begins or ends, which matters most. */
   void rest(SimulatedProcess process, long nanos) throws InterruptedException {
-    if (process.await(nextChange, Duration.ofNanos(nanos))) {
+    if (!over && process.await(nextChange, Duration.ofNanos(nanos))) {
       process.sleep(
           Duration.ofNanos(scheduler.someNanos(Duration.ofNanos(10_000), Duration.ofMillis(500))));
     }
