@@ -56,6 +56,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private final AdminCalls adminCalls;
   private final @Nullable Replicator replicator;
   private final CallDeduplicator answered;
+  private final RunningChanges changes = new RunningChanges();
   private final Map<HomeCall.CallCase, LongAdder> counts = new EnumMap<>(HomeCall.CallCase.class);
 
   /** Null: this host keeps no cached replicas. */
@@ -186,7 +187,10 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           FENCE,
           CHANGE_WORD,
           RECALL_WRITE_LEASE ->
-          answered.once(request, () -> answer(request, responder), responder::reply);
+          answered.once(
+              request,
+              () -> changes.run(request, responder, () -> answer(request, responder)),
+              responder::reply);
       case CACHE -> answerCache(request, responder);
       default -> responder.reply(answer(request, responder));
     }
@@ -237,6 +241,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
             Errno.ECONNRESET,
             "the home was restarted during an atomic operation, which may have taken effect or not");
       }
+      changes.admit(request);
       catchUp(call);
       if (AdminCalls.answers(call)) {
         return adminCalls.answer(call);

@@ -77,6 +77,29 @@ class WorstMomentsTest {
     }
   }
 
+  /** Else the first attempt can be carried out after the second, and after other hosts' writes. */
+  @Test
+  void aWriteIsNotRepeatedWhileTheHomeStillWorksOnItsFirstAttempt() {
+    cluster.addAll(2, AMPLE_BYTES, "dirsync");
+    NodeHost home = cluster.nodes.get(0);
+    InodeId file = makeFile(home.node(), directory(home.node(), "replicas", "2"));
+    Program writer = new Program(cluster.add(AMPLE_BYTES, "dirsync").node());
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, false);
+      List<Network.Call> attempts =
+          cluster.network.record(call -> call.request().getHome().hasStore());
+      Runnable release = cluster.network.hold(call -> call.request().getHome().getCopy() != 0);
+      var write = cluster.runInBackground(() -> writer.write(open, 512 << 10, 8, 2, false));
+      cluster.pass(Duration.ofMillis(2700)); // the writer waits for 2 s, and the home for 3 s
+
+      assertThat(attempts).hasSize(1);
+      release.run();
+      var unused = cluster.join(write);
+      assertThat(attempts).hasSize(2);
+      assertThat(writer.read(open, 512 << 10, 8)).containsExactly(2);
+    }
+  }
+
   @Test
   void aFileWithCopiesThatIsRemovedWhileItIsMadeLeavesNothing() throws InterruptedException {
     List<NodeHost.Node> nodes = start(2);

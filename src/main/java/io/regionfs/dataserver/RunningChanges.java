@@ -1,0 +1,53 @@
+package io.regionfs.dataserver;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.Refusal;
+import io.regionfs.rpc.RpcResponder;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Supplier;
+
+/**
+ * The calls that are changing regions. The end of a connection stops its calls that have not begun.
+ * One that has begun may still wait for a lock, and would then overwrite later writes. So its
+ * caller cannot attach to the region again, to repeat the write, before that call has ended. Safe
+ * for use by many threads.
+ */
+final class RunningChanges {
+  private record Change(RpcResponder responder, long client, long inode) {}
+
+  /** At most one for each thread. */
+  private final Queue<Change> running = new ConcurrentLinkedQueue<>();
+
+  Reply run(Request request, RpcResponder responder, Supplier<Reply> work) {
+    Change change = new Change(responder, request.getClientId(), request.getHome().getInode());
+    running.add(change);
+    try {
+      return responder.isFenced() ? Refusal.fenced() : work.get();
+    } finally {
+      running.remove(change);
+    }
+  }
+
+  /**
+   * @throws FsException EAGAIN if the call has to wait for an earlier one
+   */
+  void admit(Request request) {
+    HomeCall call = request.getHome();
+    // The earlier call may be waiting for the end of a write under a lease.
+    if (!call.hasAttach() || call.getWriteLease() != 0) {
+      return;
+    }
+    for (Change change : running) {
+      if (change.client == request.getClientId()
+          && change.inode == call.getInode()
+          && change.responder.isFenced()) {
+        throw new FsException(Errno.EAGAIN, "a call of an earlier connection has not ended");
+      }
+    }
+  }
+}
