@@ -31,6 +31,7 @@ import java.nio.ByteBuffer;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
@@ -184,8 +185,8 @@ public final class ClusterClient implements AutoCloseable {
     public void dead(List<InodeId> inodes) {}
 
     @Override
-    public void leaseLost() {
-      files.reopenAll();
+    public CompletableFuture<Void> leaseLost() {
+      return files.reopenAll();
     }
   }
 

@@ -364,9 +364,9 @@ public final class NodeCore {
     }
 
     @Override
-    public void leaseLost() {
+    public CompletableFuture<Void> leaseLost() {
       home().replicator.inventory().takeSoon();
-      fileSystem().reopenAll();
+      return fileSystem().reopenAll();
     }
 
     @Override

@@ -12,6 +12,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.threads.Environment;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -205,11 +206,11 @@ final class OpenInodes implements AutoCloseable {
    * Opens all inodes again at the metadata service that are open here; see {@link
    * OpenInode#reopen}.
    */
-  void reopenAll() {
+  CompletableFuture<Void> reopenAll() {
     creations.forEach(Creation::allClosed); // first: they may not be in the table yet
-    for (OpenInode inode : List.copyOf(table.values())) {
-      reopen(inode);
-    }
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    reopen(List.copyOf(table.values()), done);
+    return done;
   }
 
   /** See {@link Metadata#onDoubtfulOpens}. Does not wait. */
@@ -406,12 +407,20 @@ final class OpenInodes implements AutoCloseable {
     }
   }
 
-  private void reopen(OpenInode inode) {
-    try {
-      inode.reopen();
-    } catch (FsException e) {
-      LOG.warn("inode {} is not open again yet: {}", inode.id(), e.getMessage());
-      closeQueue.later(() -> reopen(inode));
+  private void reopen(List<OpenInode> inodes, CompletableFuture<Void> done) {
+    List<OpenInode> failed = new ArrayList<>();
+    for (OpenInode inode : inodes) {
+      try {
+        inode.reopen();
+      } catch (FsException e) {
+        LOG.warn("inode {} is not open again yet: {}", inode.id(), e.getMessage());
+        failed.add(inode);
+      }
+    }
+    if (failed.isEmpty()) {
+      done.complete(null);
+    } else {
+      closeQueue.later(() -> reopen(failed, done));
     }
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
 import io.regionfs.data.Regions;
@@ -27,6 +28,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -669,16 +671,20 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
    * For when this node has joined again after its lease ran out. Opens all inodes again at the
    * metadata service that are open here. What fails is tried again; a file that no longer exists
    * answers ESTALE. All locks are lost, and the files through which they were taken answer EIO.
+   *
+   * @return completes when nothing is left to be tried again
    */
-  public void reopenAll() {
+  @CanIgnoreReturnValue
+  public CompletableFuture<Void> reopenAll() {
     locks.lost(lease.lost().getAsLong());
-    inodes.reopenAll();
+    CompletableFuture<Void> reopened = inodes.reopenAll();
     ForgetListener listener = forgetListener;
     if (listener != null) {
       listener.forgetAll(); // reads that have to fail now must reach this node
       inodes.passed().forEach(listener::refresh); // recalls did not reach this node meanwhile
     }
     exporters.resume();
+    return reopened;
   }
 
   /** Number of inodes that this node has open. */

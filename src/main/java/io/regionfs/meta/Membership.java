@@ -101,6 +101,9 @@ public final class Membership implements AutoCloseable {
   /** Less than {@link #lostLeases} while the membership is expired. */
   private volatile long lostBeforeJoin;
 
+  /** The {@link #lostLeases} after which all files have been opened again. */
+  private final AtomicLong reopenedAfter = new AtomicLong();
+
   private volatile Runnable watcher = () -> {};
 
   /** These two change with joins and renewals, of which one runs at a time. */
@@ -166,8 +169,10 @@ public final class Membership implements AutoCloseable {
     /**
      * The lease had run out, so the service has closed all files for this node. The node has joined
      * again under the same number, and must now open again what it still uses.
+     *
+     * @return completes when that is done. Until then, the service settles no file that it wrote
      */
-    void leaseLost();
+    CompletableFuture<Void> leaseLost();
 
     /**
      * The quotas have changed. The service counts this node as informed when this method has
@@ -238,6 +243,7 @@ public final class Membership implements AutoCloseable {
             .setOpensUnderLeases(true)
             .setKnowsEviction(true)
             .setIncarnation(incarnation)
+            .setLostLeases(lostLeases.get())
             .setVersion(Release.version());
     if (identity.site != null) {
       node.setSite(identity.site);
@@ -447,6 +453,7 @@ public final class Membership implements AutoCloseable {
             .setFabric(load.fabric)
             .setDrained(load.drained)
             .setQuotasVersion(quotasVersion)
+            .setReopenedAfter(reopenedAfter.get())
             .addAllRecentOpens(evictions.isActive() ? evictions.opens().takeSome() : List.of())
             .build();
     Request.Builder request = Request.newBuilder();
@@ -520,12 +527,14 @@ public final class Membership implements AutoCloseable {
     lostLeases.set(lostBeforeJoin + 1);
     metadata.delegated().onLeaseLost();
     join(joined.getNode(), null);
-    lostBeforeJoin = lostLeases.get();
+    long lost = lostLeases.get();
+    lostBeforeJoin = lost;
     callbacks.execute(
         () -> {
           try {
             returnDirectories();
-            listener.leaseLost();
+            var unused =
+                listener.leaseLost().thenRun(() -> reopenedAfter.accumulateAndGet(lost, Math::max));
           } catch (RuntimeException e) {
             LOG.error("Could not open again what was open before the lease ran out", e);
           }

@@ -29,7 +29,10 @@ public final class Revision {
   /** Files that are being written count with their present memory when they enter a quota. */
   public static final int MEASURES_MOVED_FILES = 3;
 
-  public static final int LATEST = 3;
+  /** A file stays unsettled while a node that has lost its lease may still write to it. */
+  public static final int KEEPS_LAPSED_WRITES = 4;
+
+  public static final int LATEST = 4;
 
   private Revision() {}
 }

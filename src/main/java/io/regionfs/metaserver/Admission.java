@@ -63,7 +63,8 @@ final class Admission {
       case CHANGE_CACHE ->
           operation.getChangeCache().getEntriesList().stream()
               .allMatch(entry -> entry.getTypeValue() == 0); // removals
-      case OPEN_SESSION, END_SESSIONS, ADD_NODE, EXPIRE_NODE, FORGET_NODE -> true;
+      case OPEN_SESSION, END_SESSIONS, ADD_NODE, EXPIRE_NODE, END_LAPSED_WRITES, FORGET_NODE ->
+          true;
       case CHANGE_LAYOUT, TAKE_HOME, SET_COPIES -> true;
       default -> false;
     };

@@ -79,6 +79,7 @@ final class AffectedInodes {
           ADD_REPLICA,
           ADD_NODE,
           EXPIRE_NODE,
+          END_LAPSED_WRITES,
           FORGET_NODE,
           DROPPED ->
           true;

@@ -149,6 +149,7 @@ final class NodeMembership {
     if (renewed && !caches.renewed(node)) {
       return FixedReplies.refusal(Errno.EAGAIN, "the node has not answered a recall");
     }
+    endLapsedWrites(renew);
     RenewReply.Builder answer =
         replica.read(
             namespace ->
@@ -163,6 +164,20 @@ final class NodeMembership {
       answer.setQuotas(quotas);
     }
     return Reply.newBuilder().setRenewed(answer).build();
+  }
+
+  /** If the command fails, the next renewal repeats it. */
+  private void endLapsedWrites(Renew renew) {
+    int node = renew.getNode();
+    Nodes.Member member =
+        replica.<Nodes.@Nullable Member>read(
+            names -> names.nodes().hasLapsedWrites(node) ? names.nodes().find(node) : null);
+    if (member != null
+        && member.isLiving()
+        && member.identity().getLostLeases() == renew.getReopenedAfter()) {
+      proposals.proposeUnanswered(
+          Operation.newBuilder().setEndLapsedWrites(member.endOfLapsedWrites()).build());
+    }
   }
 
   private long quotasVersion() {
@@ -215,13 +230,13 @@ final class NodeMembership {
   CompletableFuture<Reply> leave(int node) {
     leases.end(node);
     caches.left(node);
-    return expire(node);
+    return expire(node, true);
   }
 
   /** Ends the membership of a node whose lease has expired. */
   void expireSilent(int node) {
     LOG.warn("Node {} was silent for {}: its opens end", node, leases.length());
-    var unused = expire(node).whenComplete((reply, failure) -> reportFailure(node, failure));
+    var unused = expire(node, false).whenComplete((reply, failure) -> reportFailure(node, failure));
   }
 
   private void reportFailure(int node, @Nullable Throwable failure) {
@@ -231,9 +246,11 @@ final class NodeMembership {
     }
   }
 
-  private CompletableFuture<Reply> expire(int node) {
+  private CompletableFuture<Reply> expire(int node, boolean left) {
     Operation operation =
-        Operation.newBuilder().setExpireNode(ExpireNode.newBuilder().setNode(node)).build();
+        Operation.newBuilder()
+            .setExpireNode(ExpireNode.newBuilder().setNode(node).setLeft(left))
+            .build();
     CompletableFuture<Reply> expired =
         proposals.propose(operation).whenComplete((reply, failure) -> changed.run());
     return isProgram(node) ? expired.thenCompose(reply -> forget(node)) : expired;
@@ -249,9 +266,12 @@ final class NodeMembership {
 
   /**
    * Removes a program that has ended from the list of nodes. If this fails, it is removed a day
-   * later, when any node joins.
+   * later, when any node joins. One that may still write is left to {@link OrphanReconciler}.
    */
   private CompletableFuture<Reply> forget(int program) {
+    if (replica.read(namespace -> namespace.nodes().hasLapsedWrites(program))) {
+      return CompletableFuture.completedFuture(FixedReplies.DONE);
+    }
     return proposals
         .propose(Operation.newBuilder().setForgetNode(program).build())
         .exceptionally(failure -> FixedReplies.DONE);

@@ -3,6 +3,7 @@ package io.regionfs.metaserver;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Namespace.Unsettled;
+import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
@@ -35,6 +36,9 @@ import org.slf4j.LoggerFactory;
  * the home had made the region is settled as empty. A file that programs at its home use by
  * passthrough is tried again later: they can write without their node, and a settled file is
  * leased.
+ *
+ * <p>A writer that has only lost its lease may still write. So a pass first asks the hosts of such
+ * nodes whether their processes have ended.
  *
  * <p>The answer is proposed only if nobody has opened the file since before the home was asked.
  */
@@ -98,6 +102,9 @@ final class OrphanReconciler implements Passes.Work {
     if (opened || operation.hasDelegated() || operation.hasMoveFile()) {
       watched = 0;
     }
+    if (operation.hasEndLapsedWrites() || operation.hasForgetNode()) {
+      look();
+    }
     if (operation.getDelegated().getReturnedCount() > 0
         && delegated.removeIf(file -> !isDelegated(file))) {
       look();
@@ -117,7 +124,34 @@ final class OrphanReconciler implements Passes.Work {
     settled = 0;
     nextInode = 1;
     long last = replica.read(Namespace::lastInode);
+    absentWriters().forEach(this::probe);
     return term.repeat(() -> settleSlice(last));
+  }
+
+  private List<Nodes.Member> absentWriters() {
+    return replica.read(
+        names ->
+            names.nodes().all().stream()
+                .filter(node -> !node.isLiving() && names.nodes().hasLapsedWrites(node.id()))
+                .toList());
+  }
+
+  /** The pass does not wait for the answer: the command brings another one. */
+  private void probe(Nodes.Member writer) {
+    Operation end = Operation.newBuilder().setEndLapsedWrites(writer.endOfLapsedWrites()).build();
+    var unused =
+        nodes
+            .nobodyListens(writer.identity(), ATTEMPT)
+            .thenAccept(
+                ended -> {
+                  if (ended) {
+                    proposals.proposeUnanswered(end);
+                    if (writer.identity().getProgram()) {
+                      proposals.proposeUnanswered(
+                          Operation.newBuilder().setForgetNode(writer.id()).build());
+                    }
+                  }
+                });
   }
 
   /** Yields whether inodes are left. */
@@ -141,7 +175,9 @@ final class OrphanReconciler implements Passes.Work {
       LOG.info("{} files whose writers are gone were settled", settled);
     }
     boolean again =
-        metPassthrough || replica.read(n -> silent.stream().anyMatch(n.nodes()::isLiving));
+        metPassthrough
+            || !absentWriters().isEmpty()
+            || replica.read(n -> silent.stream().anyMatch(n.nodes()::isLiving));
     return again ? Duration.ofMillis(pauseMillis) : null;
   }
 

@@ -120,7 +120,7 @@ final class RequestRouter {
   private CompletableFuture<Reply> operation(LeaderState now, Request request) {
     Operation operation = request.getOperation();
     switch (operation.getOperationCase()) {
-      case ADD_NODE, EXPIRE_NODE -> {
+      case ADD_NODE, EXPIRE_NODE, END_LAPSED_WRITES -> {
         return refuse(Errno.EINVAL, "members come and go by membership calls");
       }
       case EVICT -> {

@@ -43,6 +43,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -115,7 +116,9 @@ class CutOffProgramTest implements Membership.Listener {
   public void dead(List<InodeId> inodes) {}
 
   @Override
-  public void leaseLost() {}
+  public CompletableFuture<Void> leaseLost() {
+    return CompletableFuture.completedFuture(null);
+  }
 
   /** Each program has an address of the service for itself. */
   private FileSystem join(boolean cuttable) throws IOException {

@@ -20,6 +20,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * A metadata service with the clients "node1" and "node2", for unit tests that build filesystems
@@ -120,7 +121,9 @@ public final class TestService implements AutoCloseable {
     public void dead(List<InodeId> inodes) {}
 
     @Override
-    public void leaseLost() {}
+    public CompletableFuture<Void> leaseLost() {
+      return CompletableFuture.completedFuture(null);
+    }
 
     @Override
     public void close() {

@@ -36,8 +36,9 @@ class MembershipTest implements Membership.Listener {
   public void dead(List<InodeId> inodes) {}
 
   @Override
-  public void leaseLost() {
+  public CompletableFuture<Void> leaseLost() {
     toldOfLoss.complete(null);
+    return CompletableFuture.completedFuture(null);
   }
 
   /** The second renewal finds the lease expired. The join after it is carried out, but fails. */

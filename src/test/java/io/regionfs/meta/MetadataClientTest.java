@@ -323,8 +323,9 @@ class MetadataClientTest {
           public void dead(List<InodeId> inodes) {}
 
           @Override
-          public void leaseLost() {
+          public CompletableFuture<Void> leaseLost() {
             told.complete(null);
+            return CompletableFuture.completedFuture(null);
           }
         };
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);

@@ -107,7 +107,9 @@ public abstract class MetadataContract {
     }
 
     @Override
-    public void leaseLost() {}
+    public CompletableFuture<Void> leaseLost() {
+      return CompletableFuture.completedFuture(null);
+    }
 
     NodeId id() {
       return membership.node();

@@ -186,6 +186,68 @@ class WorstMomentsTest {
     cluster.await(() -> !made.isEmpty(), () -> "mknod hangs");
   }
 
+  /** Returns when the host's lease has ended. The result ends the cut. */
+  private Runnable cutOffFromService(NodeHost host) {
+    Runnable reconnect =
+        cluster.network.drop(call -> call.from().equals(host.name) && !call.request().hasHome());
+    cluster.pass(Duration.ofSeconds(15));
+    return reconnect;
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1})
+  void aFileIsNeitherSettledNorSealedWhileAHostWithoutALeaseWritesIt(int home) {
+    List<NodeHost.Node> nodes = start(3);
+    Program away = new Program(nodes.get(0));
+    Program other = new Program(nodes.get(2));
+    InodeId file = makeFile(nodes.get(home), InodeId.ROOT);
+    try (OpenFile own = open(away.node, file);
+        OpenFile read = other.node.files().open(file, 0, Program.CALLER)) {
+      away.write(own, 0, 8, 1, false);
+      try (OpenFile far = open(other.node, file)) {
+        assertThat(other.read(far, 0, 32)).containsExactly(1);
+      }
+      Runnable reconnect = cutOffFromService(cluster.nodes.get(0));
+      open(other.node, file).close();
+      Programs.setAttribute(other.node, file, "sealed", "1");
+      away.write(own, 8, 8, 2, false);
+      assertThat(other.node.files().attributes(file).size()).isEqualTo(16);
+
+      Runnable reopen = cluster.network.hold(call -> call.request().getOperation().hasOpen());
+      reconnect.run();
+      cluster.pass(Duration.ofSeconds(5));
+      away.write(own, 16, 8, 3, false);
+      assertThat(other.node.files().attributes(file).size()).isEqualTo(24);
+      assertThat(other.read(read, 0, 32)).containsExactly(1, 2, 3);
+      reopen.run();
+    }
+    cluster.eventually(() -> assertThat(other.node.files().attributes(file).isSealed()).isTrue());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"is killed", "is mounted again", "is forgotten"})
+  @SuppressWarnings("MustBeClosedChecker") // the writer never closes
+  void aFileIsSettledWhenItsWriterWithoutALease(String fate) {
+    List<NodeHost.Node> nodes = start(2);
+    NodeHost away = cluster.nodes.get(0);
+    NodeHost home = cluster.nodes.get(1);
+    InodeId file = makeFile(home.node(), InodeId.ROOT);
+    new Program(nodes.get(0)).write(open(nodes.get(0), file), 0, 8, 1, false);
+    Runnable reconnect = cutOffFromService(away);
+    assertThat(home.metadata().attributes(file).atHome()).isTrue();
+    switch (fate) {
+      case "is killed" -> away.kill();
+      case "is forgotten" -> home.metadata().forget(away.id());
+      default -> {
+        away.kill();
+        reconnect.run();
+        cluster.startAgain(away);
+      }
+    }
+    cluster.eventually(() -> assertThat(home.metadata().attributes(file).atHome()).isFalse());
+    assertThat(home.metadata().attributes(file).size()).isEqualTo(8);
+  }
+
   private static void removeForEver(NodeHost.Node node, InodeId directory) {
     try {
       while (true) {

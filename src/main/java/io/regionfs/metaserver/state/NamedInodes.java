@@ -52,7 +52,7 @@ public final class NamedInodes {
       case REQUEST_ALLOWANCE, REPAIR_QUOTAS, DROPPED -> List.of();
       // These end the opens of a node. No other node has open what is delegated, and a holder that
       // joins again returns everything.
-      case ADD_NODE, EXPIRE_NODE, FORGET_NODE -> List.of();
+      case ADD_NODE, EXPIRE_NODE, END_LAPSED_WRITES, FORGET_NODE -> List.of();
       case OPEN_SESSION, END_SESSIONS, FOUND, ADD_REPLICA, OPERATION_NOT_SET -> List.of();
     };
   }

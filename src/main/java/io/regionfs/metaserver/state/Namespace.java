@@ -15,7 +15,9 @@ import io.regionfs.proto.Caller;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.Dropped;
+import io.regionfs.proto.EndLapsedWrites;
 import io.regionfs.proto.EndSessions;
+import io.regionfs.proto.ExpireNode;
 import io.regionfs.proto.Found;
 import io.regionfs.proto.JoinReply;
 import io.regionfs.proto.Operation;
@@ -174,7 +176,8 @@ public final class Namespace {
       }
       case REMOVE_XATTR -> inodeCommands.removeXattr(operation.getRemoveXattr(), now);
       case ADD_NODE -> addNode(operation.getAddNode(), now);
-      case EXPIRE_NODE -> expireNode(operation.getExpireNode().getNode(), now);
+      case EXPIRE_NODE -> expireNode(operation.getExpireNode(), now);
+      case END_LAPSED_WRITES -> endLapsedWrites(operation.getEndLapsedWrites());
       case FORGET_NODE -> forgetNode(operation.getForgetNode());
       case CHANGE_LAYOUT -> layouts.change(operation.getChangeLayout());
       case MOVE_FILE -> oldLayouts.move(operation.getMoveFile());
@@ -236,11 +239,20 @@ public final class Namespace {
         .build();
   }
 
-  private Reply expireNode(int node, Stamp now) {
+  private Reply expireNode(ExpireNode expiry, Stamp now) {
+    int node = expiry.getNode();
     nodes.expire(node, now.nanos());
     inodes.delegations().ended(node);
     sessions.endAll(node);
+    if (expiry.getLeft()) {
+      nodes.lapsedWrites().endAll(node);
+    }
     exports.endAll(node, now);
+    return FixedReplies.DONE;
+  }
+
+  private Reply endLapsedWrites(EndLapsedWrites end) {
+    nodes.endLapsedWrites(end);
     return FixedReplies.DONE;
   }
 
@@ -354,7 +366,7 @@ public final class Namespace {
     List<Unsettled> found = new ArrayList<>();
     for (long id = from; id < from + count; id++) {
       Inode inode = inodes.find(id);
-      if (inode != null && inode.isAtHome() && !(inode.opens != null && inode.opens.isWritten())) {
+      if (inode != null && sessions.awaitsSettling(inode)) {
         found.add(new Unsettled(id, inode.home()));
       }
     }

@@ -3,6 +3,7 @@ package io.regionfs.metaserver.state;
 import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
+import io.regionfs.proto.EndLapsedWrites;
 import io.regionfs.proto.SnapshotMember;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -35,6 +36,7 @@ public final class Nodes {
   private final Inodes inodes;
   private final TreeMap<Integer, Member> byId = new TreeMap<>();
   private final Map<Long, Member> byKey = new HashMap<>();
+  private final LapsedWrites lapsedWrites = new LapsedWrites();
   private int lastId;
   private long version;
 
@@ -49,6 +51,9 @@ public final class Nodes {
     private final TreeSet<Long> opens = new TreeSet<>();
     private AddNode identity;
     private boolean living = true;
+
+    /** Older nodes do not say when they have opened their files again. */
+    private boolean reportsReopening;
 
     /** The time when the node left or its lease expired; 0 while it lives. */
     private long ended;
@@ -68,6 +73,16 @@ public final class Nodes {
 
     public boolean isLiving() {
       return living;
+    }
+
+    /** The command that ends its lapsed writes, unless it joins or ends first. */
+    public EndLapsedWrites endOfLapsedWrites() {
+      return EndLapsedWrites.newBuilder()
+          .setNode(id)
+          .setIncarnation(identity.getIncarnation())
+          .setLostLeases(identity.getLostLeases())
+          .setLiving(living)
+          .build();
     }
 
     /** The inodes that the node has open. */
@@ -111,14 +126,18 @@ public final class Nodes {
               + ": give this one another name, or wait until that one's lease has run out");
     }
     version++;
-    if (known != null) {
-      known.identity = identity;
-      known.living = true;
-      known.ended = 0;
-      return known;
+    if (known == null) {
+      known =
+          put(
+              new Member(
+                  isForgotten(identity.getNode()) ? identity.getNode() : ++lastId, identity));
     }
-    int id = isForgotten(identity.getNode()) ? identity.getNode() : ++lastId;
-    return put(new Member(id, identity));
+    known.identity = identity;
+    known.living = true;
+    known.ended = 0;
+    known.reportsReopening =
+        identity.hasLostLeases() && now.revision() >= Revision.KEEPS_LAPSED_WRITES;
+    return known;
   }
 
   /** Of two processes that the leader has admitted at the same time, only the first gets in. */
@@ -184,6 +203,7 @@ public final class Nodes {
           now.revision() >= Revision.KEEPS_HOLDERS && inodes.delegations().holdsAny(member.id);
       if (old && member.identity.getKey() != joining && empty && !holds) {
         members.remove();
+        lapsedWrites.endAll(member.id);
         byKey.remove(member.identity.getKey());
       }
     }
@@ -220,6 +240,7 @@ public final class Nodes {
     }
     inodes.dropped(id, inodes.dead(id, Integer.MAX_VALUE));
     byId.remove(id);
+    lapsedWrites.endAll(id);
     byKey.remove(member.identity.getKey());
     version++;
   }
@@ -347,6 +368,29 @@ public final class Nodes {
     }
   }
 
+  LapsedWrites lapsedWrites() {
+    return lapsedWrites;
+  }
+
+  /** Whether files stay unsettled because of this node; see {@link LapsedWrites}. */
+  public boolean hasLapsedWrites(int id) {
+    return lapsedWrites.hasNode(id);
+  }
+
+  void onWriteLapsed(int id, long file) {
+    Member member = byId.get(id);
+    if (member != null && member.reportsReopening) {
+      lapsedWrites.add(id, file);
+    }
+  }
+
+  void endLapsedWrites(EndLapsedWrites end) {
+    Member member = byId.get(end.getNode());
+    if (member != null && member.endOfLapsedWrites().equals(end)) {
+      lapsedWrites.endAll(member.id);
+    }
+  }
+
   /** Removes the list of what the node had open, and returns it. */
   List<Long> forgetOpens(int id) {
     Member member = byId.get(id);
@@ -362,6 +406,7 @@ public final class Nodes {
     print.add(lastId).add(version);
     for (Member member : byId.values()) {
       print.add(member.id).add(member.ended).add(member.identity.toByteString());
+      lapsedWrites.filesOf(member.id).forEach(print::add);
     }
   }
 
@@ -378,6 +423,8 @@ public final class Nodes {
               .setIdentity(member.identity)
               .setLiving(member.living)
               .setEnded(member.ended)
+              .setReportsReopening(member.reportsReopening)
+              .addAllLapsedWrites(lapsedWrites.filesOf(member.id))
               .build());
     }
     return records;
@@ -388,6 +435,8 @@ public final class Nodes {
     Member member = put(new Member(record.getNode(), record.getIdentity()));
     member.living = record.getLiving();
     member.ended = record.getEnded();
+    member.reportsReopening = record.getReportsReopening();
+    record.getLapsedWritesList().forEach(file -> lapsedWrites.add(member.id, file));
   }
 
   void restore(int last, long listVersion) {

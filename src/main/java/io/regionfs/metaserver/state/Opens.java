@@ -49,6 +49,11 @@ final class Opens {
     }
   }
 
+  /** A node writes that is not listed here; see {@link LapsedWrites}. */
+  void share() {
+    shared = true;
+  }
+
   /** Ends the node's write session; false if it had none. */
   boolean closeWrite(int node) {
     if (!nodes.getOrDefault(node, false)) {

@@ -94,6 +94,12 @@ final class Sessions {
       inode.opens = new Opens();
     }
     inode.opens.open(node, write);
+    if (write) {
+      nodes.lapsedWrites().end(node, inode.id);
+      if (nodes.lapsedWrites().hasFile(inode.id)) {
+        inode.opens.share();
+      }
+    }
     inode.setAtHome(inode.isAtHome() || write);
     nodes.opened(node, inode.id);
   }
@@ -168,8 +174,7 @@ final class Sessions {
    */
   Reply settle(Settle values, Stamp now) {
     Inode inode = inodes.get(values.getInode());
-    boolean written = inode.opens != null && inode.opens.isWritten();
-    if (inode.isAtHome() && !written) {
+    if (awaitsSettling(inode)) {
       long bytes = inodes.quotas().allowances().of(inode);
       inodes.touch(inode);
       inode.settle(values, now);
@@ -180,15 +185,21 @@ final class Sessions {
     return FixedReplies.DONE;
   }
 
-  /**
-   * Ends all opens and locks of a node. Files that it wrote stay {@code atHome} until they are
-   * settled.
-   */
+  /** Whether only the home knows the file's size and times, although no node can write it. */
+  boolean awaitsSettling(Inode inode) {
+    boolean written = inode.opens != null && inode.opens.isWritten();
+    return inode.isAtHome() && !written && !nodes.lapsedWrites().hasFile(inode.id);
+  }
+
+  /** Ends all opens and locks of a node. Its write sessions become {@link LapsedWrites}. */
   void endAll(int node) {
     List<Long> opened = nodes.forgetOpens(node);
     for (long id : opened) {
       Inode inode = inodes.find(id);
       if (inode != null) {
+        if (inode.opens != null && inode.opens.writes(node)) {
+          nodes.onWriteLapsed(node, id);
+        }
         end(inode, node);
       }
     }

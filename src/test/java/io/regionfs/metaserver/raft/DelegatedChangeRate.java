@@ -28,6 +28,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -119,7 +120,9 @@ public final class DelegatedChangeRate {
     public void dead(List<InodeId> inodes) {}
 
     @Override
-    public void leaseLost() {}
+    public CompletableFuture<Void> leaseLost() {
+      return CompletableFuture.completedFuture(null);
+    }
 
     @Override
     public void close() {
