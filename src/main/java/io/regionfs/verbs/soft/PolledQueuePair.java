@@ -7,4 +7,11 @@ public interface PolledQueuePair {
    * wakes no thread. The peer's requests are carried out and acknowledged that much later.
    */
   void readWhenPolled();
+
+  /**
+   * From now on a signalled SEND may complete as late as the peer's next message or the next
+   * signalled SEND, so that its acknowledgement wakes no thread. The owner must not wait for a
+   * completion unless two are due.
+   */
+  void completeSendsLazily();
 }

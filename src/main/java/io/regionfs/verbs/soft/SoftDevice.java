@@ -12,6 +12,7 @@ import java.nio.ByteOrder;
 import java.util.Objects;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -49,6 +50,8 @@ public final class SoftDevice {
     ScheduledThreadPoolExecutor executor =
         new ScheduledThreadPoolExecutor(1, DaemonThreads.named("soft-verbs-timer"));
     executor.setRemoveOnCancelPolicy(true);
+    executor.setKeepAliveTime(10, TimeUnit.SECONDS);
+    executor.allowCoreThreadTimeOut(true);
     timer = executor;
   }
 

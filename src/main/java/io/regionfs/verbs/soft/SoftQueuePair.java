@@ -49,6 +49,7 @@ final class SoftQueuePair extends IbvQP implements Doorbell, PolledQueuePair {
   private volatile boolean defersSending;
 
   private volatile boolean readWhenPolled;
+  private volatile boolean lazySends;
 
   SoftQueuePair(SoftConnectionId id, SoftProtectionDomain domain, IbvQPInitAttr attributes)
       throws IOException {
@@ -270,6 +271,15 @@ final class SoftQueuePair extends IbvQP implements Doorbell, PolledQueuePair {
   @Override
   public void readWhenPolled() {
     readWhenPolled = true;
+  }
+
+  @Override
+  public void completeSendsLazily() {
+    lazySends = true;
+  }
+
+  boolean hasLazySends() {
+    return lazySends;
   }
 
   boolean isReadWhenPolled() {

@@ -134,6 +134,15 @@ final class SoftSendQueue {
     return head == next;
   }
 
+  boolean hasSignalledUnderWay() {
+    for (long position = head; position < next; position++) {
+      if (at(position).signalled) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   void sent(Request request) {
     next++;
     if (request.isRead()) {

@@ -411,11 +411,15 @@ final class Transmitter {
       }
       default -> {
         Wire.type(header, request.isSend() ? Wire.SEND : Wire.WRITE);
-        Wire.operand(header, request.isSend() && !request.signalled ? Wire.SILENT : 0);
+        Wire.operand(header, request.isSend() && !isAwaited(request) ? Wire.SILENT : 0);
         begin(request.segments, request);
       }
     }
     requests.sent(request);
+  }
+
+  private boolean isAwaited(Request send) {
+    return send.signalled && (!pair.hasLazySends() || requests.hasSignalledUnderWay());
   }
 
   void free() {
