@@ -32,7 +32,6 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.IntFunction;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -60,7 +59,6 @@ public final class FuseMount implements AutoCloseable {
   private final RequestLoop requestLoop;
   private final RequestService service;
   private final MountHandover handover;
-  private @Nullable TransportReview review;
   private boolean closed;
 
   /**
@@ -141,17 +139,10 @@ public final class FuseMount implements AutoCloseable {
       throws IOException {
     Path mountPoint = MountPoint.prepare(directory, options);
     PagesLimit.raise();
-    TransportSelection selection = new TransportSelection(fileSystem, options);
-    TransportChoice transport = selection.choose();
-    if (afterCrash && transport.transport() == Transport.URING) {
-      transport = new TransportChoice(Transport.THREADS, "io_uring does not outlive a process");
-    }
+    int cpus = Runtime.getRuntime().availableProcessors();
+    TransportChoice transport = TransportChoice.of(options.transport(), cpus, afterCrash);
     try {
-      FuseMount mount = mount(mountPoint, fileSystem, options, transport, records, afterCrash);
-      if (selection.isMeasured()) {
-        mount.reviewTransport(selection);
-      }
-      return mount;
+      return mount(mountPoint, fileSystem, options, transport, records, afterCrash);
     } catch (RingsRefusedException e) {
       LOG.warn("No FUSE over io_uring: {}", e.getMessage());
       TransportChoice threads =
@@ -283,11 +274,6 @@ public final class FuseMount implements AutoCloseable {
 
   public MountHandover handover() {
     return handover;
-  }
-
-  private synchronized void reviewTransport(TransportSelection selection) {
-    review = new TransportReview(selection, requestLoop::busy);
-    review.start();
   }
 
   /** Makes a session and answers the kernel's INIT. */
@@ -425,9 +411,6 @@ public final class FuseMount implements AutoCloseable {
       return;
     }
     closed = true;
-    if (review != null) {
-      review.close();
-    }
     try {
       unmount();
     } catch (IOException e) {

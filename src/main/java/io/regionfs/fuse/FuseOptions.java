@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * How to mount.
@@ -17,8 +16,6 @@ import org.jspecify.annotations.Nullable;
  *     for this only if /etc/fuse.conf has user_allow_other
  * @param nonEmpty mount even over a directory with entries, which are then hidden
  * @param transport how requests get from the kernel to this node
- * @param transportCache the file that keeps the measurement of {@link Transport#AUTO}; if it is
- *     null, nothing is measured and AUTO means THREADS
  * @param passThrough the kernel may read, write and map memory of this host itself; needs root and
  *     Linux 6.9
  * @param pageCache the kernel caches other hosts' files under leases
@@ -30,7 +27,6 @@ public record FuseOptions(
     boolean allowOther,
     boolean nonEmpty,
     Transport transport,
-    @Nullable Path transportCache,
     boolean passThrough,
     boolean pageCache,
     boolean squashRoot,
@@ -46,22 +42,17 @@ public record FuseOptions(
     mountOptions = List.copyOf(mountOptions);
   }
 
-  /** The default: 64 threads, an empty directory, and access for all users if root mounts. */
+  /**
+   * The default: 64 threads that do not poll, an empty directory, and access for all users if root
+   * mounts.
+   */
   public static FuseOptions defaults() {
     return defaultsOf(LibC.INSTANCE.getuid());
   }
 
   static FuseOptions defaultsOf(int uid) {
     return new FuseOptions(
-        DEFAULT_MAX_THREADS,
-        uid == ROOT,
-        false,
-        Transport.AUTO,
-        null,
-        true,
-        true,
-        false,
-        List.of());
+        DEFAULT_MAX_THREADS, uid == ROOT, false, Transport.THREADS, true, true, false, List.of());
   }
 
   /** Whether this process may mount for other users. */
@@ -79,28 +70,12 @@ public record FuseOptions(
 
   public FuseOptions withMaxThreads(int threads) {
     return new FuseOptions(
-        threads,
-        allowOther,
-        nonEmpty,
-        transport,
-        transportCache,
-        passThrough,
-        pageCache,
-        squashRoot,
-        mountOptions);
+        threads, allowOther, nonEmpty, transport, passThrough, pageCache, squashRoot, mountOptions);
   }
 
   public FuseOptions withAllowOther(boolean allowed) {
     return new FuseOptions(
-        maxThreads,
-        allowed,
-        nonEmpty,
-        transport,
-        transportCache,
-        passThrough,
-        pageCache,
-        squashRoot,
-        mountOptions);
+        maxThreads, allowed, nonEmpty, transport, passThrough, pageCache, squashRoot, mountOptions);
   }
 
   public FuseOptions withNonEmpty(boolean allowed) {
@@ -109,7 +84,6 @@ public record FuseOptions(
         allowOther,
         allowed,
         transport,
-        transportCache,
         passThrough,
         pageCache,
         squashRoot,
@@ -118,79 +92,26 @@ public record FuseOptions(
 
   public FuseOptions withTransport(Transport wanted) {
     return new FuseOptions(
-        maxThreads,
-        allowOther,
-        nonEmpty,
-        wanted,
-        transportCache,
-        passThrough,
-        pageCache,
-        squashRoot,
-        mountOptions);
-  }
-
-  public FuseOptions withTransportCache(Path file) {
-    return new FuseOptions(
-        maxThreads,
-        allowOther,
-        nonEmpty,
-        transport,
-        file,
-        passThrough,
-        pageCache,
-        squashRoot,
-        mountOptions);
+        maxThreads, allowOther, nonEmpty, wanted, passThrough, pageCache, squashRoot, mountOptions);
   }
 
   public FuseOptions withPassThrough(boolean allowed) {
     return new FuseOptions(
-        maxThreads,
-        allowOther,
-        nonEmpty,
-        transport,
-        transportCache,
-        allowed,
-        pageCache,
-        squashRoot,
-        mountOptions);
+        maxThreads, allowOther, nonEmpty, transport, allowed, pageCache, squashRoot, mountOptions);
   }
 
   public FuseOptions withPageCache(boolean used) {
     return new FuseOptions(
-        maxThreads,
-        allowOther,
-        nonEmpty,
-        transport,
-        transportCache,
-        passThrough,
-        used,
-        squashRoot,
-        mountOptions);
+        maxThreads, allowOther, nonEmpty, transport, passThrough, used, squashRoot, mountOptions);
   }
 
   public FuseOptions withSquashRoot(boolean squash) {
     return new FuseOptions(
-        maxThreads,
-        allowOther,
-        nonEmpty,
-        transport,
-        transportCache,
-        passThrough,
-        pageCache,
-        squash,
-        mountOptions);
+        maxThreads, allowOther, nonEmpty, transport, passThrough, pageCache, squash, mountOptions);
   }
 
   public FuseOptions withMountOptions(List<String> options) {
     return new FuseOptions(
-        maxThreads,
-        allowOther,
-        nonEmpty,
-        transport,
-        transportCache,
-        passThrough,
-        pageCache,
-        squashRoot,
-        options);
+        maxThreads, allowOther, nonEmpty, transport, passThrough, pageCache, squashRoot, options);
   }
 }

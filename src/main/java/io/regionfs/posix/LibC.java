@@ -174,6 +174,10 @@ public interface LibC {
 
   int eventfd(int initial, int flags);
 
+  int timerfd_create(int clock, int flags);
+
+  int timerfd_settime(int fd, int flags, long setting, long earlier);
+
   int socket(int domain, int type, int protocol);
 
   int bind(int fd, long address, int length);

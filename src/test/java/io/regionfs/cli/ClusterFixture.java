@@ -119,7 +119,7 @@ final class ClusterFixture implements AutoCloseable {
       command.addAll(List.of("--memory", "512M", "--meta-disk", "1G"));
       command.addAll(FabricUnderTest.clusterOptions());
       command.addAll(options);
-      // Else each node measures the transports when it starts.
+      // Nodes that poll would take processor time from the other tests.
       command.addAll(List.of("--", "-o", "transport=threads"));
       command.addAll(List.of(mountOptions));
       cluster(command.toArray()).succeeded();

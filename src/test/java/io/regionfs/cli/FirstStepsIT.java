@@ -26,7 +26,7 @@ class FirstStepsIT {
   void gettingStartedMountsOnOneMachine() throws Exception {
     try (ClusterFixture mounts = new ClusterFixture()) {
       Path mount = mounts.directory.resolve("regions");
-      // The state stays in the test's directory, and the node does not measure the transports.
+      // The state stays in the test's directory, and the node does not poll.
       String prelude =
           """
           regionfs() {

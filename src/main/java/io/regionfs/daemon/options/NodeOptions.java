@@ -132,7 +132,6 @@ public record NodeOptions(
         .withTransport(flags.transport())
         .withPageCache(flags.usesPageCache())
         .withSquashRoot(flags.squash() == Squash.ROOT)
-        .withTransportCache(stateDirectory.resolve("transport"))
         .withMountOptions(flags.forKernel());
   }
 }

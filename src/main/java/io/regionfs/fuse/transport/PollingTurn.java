@@ -12,20 +12,21 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>If requests are quick, the holder keeps its turn while it serves them, because waking
  *       another thread would take longer than the request.
- *   <li>If a request takes longer than {@link #PATIENCE_MILLIS}, a waiting thread that watches the
- *       holder takes the turn away.
+ *   <li>If a request takes longer than {@link #PATIENCE_NANOS}, a waiting thread that watches the
+ *       holder takes the turn away. That thread sleeps on a timer which the holder postpones, so
+ *       shorter requests wake nobody.
  *   <li>While requests take long on average and often meet, the holder gives up its turn before it
  *       serves a request. A single program waits for each answer, so its requests do not meet.
  * </ul>
  *
- * <p>So there is always a thread that receives requests, except for periods of about {@link
- * #PATIENCE_MILLIS}.
+ * <p>So there is always a thread that receives requests, except for periods of up to twice {@link
+ * #PATIENCE_NANOS}.
  *
  * <p>Thread-safe.
  */
-public final class PollingTurn {
+public final class PollingTurn implements AutoCloseable {
   /** How long the holder may serve one request before its turn is taken away. */
-  static final long PATIENCE_MILLIS = 1;
+  private static final long PATIENCE_NANOS = 1_000_000;
 
   /** About how long it takes to wake a thread. This is worth it for requests that take longer. */
   private static final long QUICK_NANOS = 25_000;
@@ -41,6 +42,8 @@ public final class PollingTurn {
 
   private static final int OFTEN = ALWAYS / 4;
 
+  private final KernelTimer timer = new KernelTimer();
+
   @GuardedBy("this")
   private @Nullable Thread holder;
 
@@ -52,17 +55,19 @@ public final class PollingTurn {
   @GuardedBy("this")
   private int meetings;
 
+  /** The threads that wait on the monitor. */
   @GuardedBy("this")
   private int waiting;
 
-  /** Whether one of the waiting threads watches the holder. */
+  /** Whether a thread waits for the timer. */
   @GuardedBy("this")
   private boolean watched;
 
-  /** Whether the holder sleeps until there is a request. */
+  /** When the timer expires; in the past if it is not set. */
   @GuardedBy("this")
-  private boolean asleep;
+  private long timerEnd = System.nanoTime();
 
+  /** Whether the holder is serving a request. */
   @GuardedBy("this")
   private boolean current;
 
@@ -77,44 +82,64 @@ public final class PollingTurn {
   private long averageNanos;
 
   /** Waits until it is the calling thread's turn. */
-  synchronized void take() {
+  void take() {
+    while (!takeOrWatch()) {
+      timer.await();
+      onTimer();
+    }
+  }
+
+  /** Waits until the calling thread has the turn (true) or has to watch the holder (false). */
+  private synchronized boolean takeOrWatch() {
     Thread me = Thread.currentThread();
     if (holder == me) {
       averageNanos += (System.nanoTime() - takenAt - averageNanos) / 8;
     } else {
       serving.remove(me);
-      while (holder != null) {
+      while (holder != null && watched) {
         await();
+      }
+      if (holder != null) {
+        watched = true;
+        return false;
       }
       holder = me;
     }
     current = false;
+    return true;
   }
 
   @GuardedBy("this")
-  @SuppressWarnings("WaitNotInLoop") // take() loops
+  @SuppressWarnings("WaitNotInLoop") // the caller loops
   private void await() {
-    boolean watching = !watched && !asleep;
-    long seen = taken;
-    watched |= watching;
     waiting++;
     try {
-      wait(watching ? PATIENCE_MILLIS : 0);
+      wait();
     } catch (InterruptedException e) {
       throw new IllegalStateException("an interrupt was left behind", e);
     } finally {
       waiting--;
-      watched &= !watching;
     }
-    if (watching && current && taken == seen) {
-      averageNanos += (PATIENCE_MILLIS * 1_000_000 - averageNanos) / 8;
+  }
+
+  /** If the request is younger, {@link #taken} has set the timer again. */
+  private synchronized void onTimer() {
+    watched = false;
+    if (current && System.nanoTime() - takenAt >= PATIENCE_NANOS) {
+      averageNanos += (PATIENCE_NANOS - averageNanos) / 8;
       giveUp();
     }
   }
 
   /** The holder is about to sleep until there is a request, so no thread needs to watch it. */
   synchronized void sleeps() {
-    asleep = true;
+    setTimer(0);
+  }
+
+  @GuardedBy("this")
+  private void setTimer(long nanos) {
+    timerEnd = System.nanoTime() + nanos;
+    timer.set(nanos);
   }
 
   @GuardedBy("this")
@@ -122,6 +147,16 @@ public final class PollingTurn {
     if (holder != null) {
       serving.add(holder);
       holder = null;
+    }
+    current = false;
+  }
+
+  @GuardedBy("this")
+  private void wakeSuccessor() {
+    if (waiting > 0) {
+      notify();
+    } else if (watched) {
+      setTimer(1);
     }
   }
 
@@ -132,17 +167,18 @@ public final class PollingTurn {
    * @return whether it keeps the turn
    */
   synchronized boolean taken(boolean waited) {
-    asleep = false;
     taken++;
     meetings += ((waited || !serving.isEmpty() ? ALWAYS : 0) - meetings) / 16;
     if (averageNanos > QUICK_NANOS && meetings > OFTEN && taken % PROBE_EVERY != 0) {
       giveUp();
-      current = false;
-      notify();
+      wakeSuccessor();
       return false;
     }
     current = true;
     takenAt = System.nanoTime();
+    if (timerEnd - takenAt < PATIENCE_NANOS) {
+      setTimer(2 * PATIENCE_NANOS);
+    }
     if (waiting > 0 && !watched) {
       notify();
     }
@@ -155,8 +191,13 @@ public final class PollingTurn {
     if (holder == Thread.currentThread()) {
       holder = null;
       current = false;
-      asleep = false;
-      notify();
+      wakeSuccessor();
     }
+  }
+
+  /** All threads must have left. */
+  @Override
+  public void close() {
+    timer.close();
   }
 }

@@ -19,6 +19,7 @@ public final class SpinningChannel extends NonBlockingChannel {
 
   private final int fd;
   private final PollingTurn turn = new PollingTurn();
+  private final PollingBudget budget = new PollingBudget(System.nanoTime());
 
   /** Whether the last request was there already. Only the thread that has the turn uses this. */
   private boolean waited;
@@ -50,8 +51,10 @@ public final class SpinningChannel extends NonBlockingChannel {
         return length;
       }
       waited = false;
-      if (System.nanoTime() - until < 0) {
+      long now = System.nanoTime();
+      if (now - until < 0 && budget.allowsPolling(now)) {
         Thread.yield(); // a program that will send a request may need this CPU
+        budget.onYield(now, System.nanoTime());
       } else {
         turn.sleeps();
         awaitRequest();
@@ -83,6 +86,7 @@ public final class SpinningChannel extends NonBlockingChannel {
 
   @Override
   public void close() {
+    turn.close();
     Memory.free(pollfd);
   }
 }

@@ -7,7 +7,7 @@ import java.util.stream.Collectors;
 
 /** How requests get from the kernel to the node's threads. */
 public enum Transport {
-  /** Whichever of the others is the fastest on this host. */
+  /** The last of the others that this mount can use. */
   AUTO,
 
   /** Threads that sleep in read(2) on /dev/fuse. */

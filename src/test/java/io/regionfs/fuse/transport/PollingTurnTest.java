@@ -6,6 +6,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 public class PollingTurnTest {
@@ -13,6 +14,11 @@ public class PollingTurnTest {
 
   private final PollingTurn turn = new PollingTurn();
   private final BlockingQueue<String> events = new ArrayBlockingQueue<>(16);
+
+  @AfterEach
+  void close() {
+    turn.close();
+  }
 
   private Thread start(String name, Runnable work) {
     Thread thread = new Thread(work, name);
