@@ -9,6 +9,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.RequestProgress;
 import java.time.Instant;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -24,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  * of the new one, and because the size of a file changes in one step, at the first part.
  */
 public final class LayoutRegion implements Region {
+
+  /** Less than the time from a home's last answer to the end of its lease. */
+  private static final long SAME_HOME_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private final InodeId inode;
   private final ClusterRegions regions;
@@ -41,6 +45,9 @@ public final class LayoutRegion implements Region {
   /** Whether any operation has succeeded. */
   private volatile boolean used;
 
+  /** When the file was opened or last appended to, by {@code Environment.nanos}. */
+  private volatile long homeSeenAt;
+
   private record View(Layout layout, Region region) {}
 
   /** {@link #close} closes the region. */
@@ -50,6 +57,7 @@ public final class LayoutRegion implements Region {
     this.growing = regions.environment().newLock();
     this.reopening = regions.environment().newLock();
     this.view = new View(layout, region);
+    this.homeSeenAt = regions.environment().nanos();
   }
 
   /** Carries out an operation for which no room is made. */
@@ -189,9 +197,11 @@ public final class LayoutRegion implements Region {
     private final int position;
     private final int length;
     private final long id;
-    private final long since = regions.environment().nanos();
-    private final NodeId firstHome = view.layout.home();
-    private boolean attempted;
+
+    /** Where the bytes were last sent; null: nowhere yet. All attempts before were in vain. */
+    private @Nullable NodeId sentTo;
+
+    private long sentAt;
     private boolean elsewhere;
 
     Append(TransferBuffer source, int position, int length, long id) {
@@ -202,15 +212,33 @@ public final class LayoutRegion implements Region {
     }
 
     long attempt(Region region) {
-      elsewhere |= !view.layout.home().equals(firstHome);
-      long made =
-          attempted
-              ? region.findAppend(
-                  new AppendQuery(id, regions.environment().nanos() - since, elsewhere, false))
-              : -1;
-      attempted = true;
-      RequestProgress.of(RequestProgress.Change.APPEND).attemptingAt(view.layout.home());
-      return made >= 0 ? made : region.append(source, position, length, id);
+      View now = view;
+      NodeId home = now.region.equals(region) ? now.layout.home() : NodeId.NONE;
+      long made = findEarlier(region, home);
+      if (made < 0) {
+        sentTo = home;
+        sentAt = regions.environment().nanos();
+        elsewhere = home.equals(NodeId.NONE); // another thread has just replaced the view
+        RequestProgress.of(RequestProgress.Change.APPEND).attemptingAt(home);
+        made = region.append(source, position, length, id);
+      }
+      homeSeenAt = regions.environment().nanos();
+      return made;
+    }
+
+    /**
+     * Also asks before the first attempt if the file may have failed over. Bytes that are sent to a
+     * lost home would leave a doubt that its successor cannot clear after a restart.
+     */
+    private long findEarlier(Region region, NodeId home) {
+      long now = regions.environment().nanos();
+      if (sentTo != null) {
+        elsewhere |= !home.equals(sentTo);
+        return region.findAppend(new AppendQuery(id, now - sentAt, elsewhere, false));
+      }
+      return view.layout.wanted() > 1 && now - homeSeenAt > SAME_HOME_NANOS
+          ? region.findAppend(new AppendQuery(id, 0, false, false))
+          : -1;
     }
   }
 

@@ -1,15 +1,18 @@
 package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.AttributeChange;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -246,6 +249,68 @@ class WorstMomentsTest {
     }
     cluster.eventually(() -> assertThat(home.metadata().attributes(file).atHome()).isFalse());
     assertThat(home.metadata().attributes(file).size()).isEqualTo(8);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anAppendUnderALayoutFromBeforeAFailOverSurvivesAKillOfTheNewHome(boolean afterAsking) {
+    NodeHost.Node first = start(2).get(0);
+    InodeId file = makeFile(first, directory(first, "replicas", "2"));
+    NodeHost second = cluster.nodes.get(1);
+    Program writer = new Program(start(1).get(0));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      var unused = cluster.network.isolate(cluster.nodes.get(0).name);
+      cluster.eventually(
+          () -> assertThat(second.metadata().attributes(file).home()).isEqualTo(second.id()));
+
+      Predicate<Network.Call> fatal =
+          call ->
+              call.to().equals(second.name)
+                  && (afterAsking
+                      ? call.request().getHome().hasAppend()
+                      : call.request().getHome().hasFindAppend());
+      List<Network.Call> sent = cluster.network.record(fatal);
+      Runnable deliver = cluster.network.drop(fatal);
+      CompletableFuture<Boolean> appended =
+          cluster.runInBackground(() -> writer.write(open, 0, 8, 2, true));
+      cluster.await(() -> !sent.isEmpty(), () -> "the new home is not called");
+      second.kill();
+      deliver.run();
+      cluster.startAgain(second);
+      assertThat(cluster.join(appended)).isTrue();
+      assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
+    }
+  }
+
+  @Test
+  void anAppendIsNotMadeTwiceIfTheQuestionAboutItWaitsForARestartedHome() {
+    NodeHost.Node first = start(2).get(0);
+    InodeId file = makeFile(first, directory(first, "replicas", "2"));
+    NodeHost second = cluster.nodes.get(1);
+    Program writer = new Program(start(1).get(0));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      var unused = cluster.network.cut(cluster.nodes.get(0).name, cluster.nodes.get(2).name);
+      Predicate<Network.Call> question =
+          call -> call.to().equals(second.name) && call.request().getHome().hasFindAppend();
+      List<Network.Call> asked = cluster.network.record(question);
+      Runnable deliver = cluster.network.drop(question);
+      CompletableFuture<FsException> failure =
+          cluster.inBackground(
+              () ->
+                  catchThrowableOfType(FsException.class, () -> writer.write(open, 0, 8, 2, true)));
+      cluster.eventually(() -> assertThat(first.files().attributes(file).size()).isEqualTo(16));
+      cluster.nodes.get(0).kill();
+      cluster.await(() -> !asked.isEmpty(), () -> "the new home is not asked");
+      second.kill();
+      cluster.startAgain(second);
+      cluster.pass(Duration.ofSeconds(30));
+      deliver.run();
+      cluster.await(failure::isDone, () -> "the append hangs");
+      assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
+      assertThat(cluster.join(failure)).hasMessageContaining("not known whether");
+    }
   }
 
   private static void removeForEver(NodeHost.Node node, InodeId directory) {
