@@ -331,11 +331,11 @@ final class OpenInode {
    *
    * @return false if this entry has been retired: the caller has to use a new one
    */
-  boolean mayBeCounted() {
+  boolean assumeCounted() {
     lock.lock();
     try {
       if (!retired) {
-        atService.mayBeCounted();
+        atService.assumeCounted();
       }
       return !retired;
     } finally {

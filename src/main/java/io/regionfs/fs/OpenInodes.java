@@ -226,7 +226,7 @@ final class OpenInodes implements AutoCloseable {
   /** Has the service count exactly those of the files as open that are open here. */
   private void reconcile(List<InodeId> files) {
     try {
-      List<OpenInode> counted = files.stream().map(this::mayBeCounted).toList();
+      List<OpenInode> counted = files.stream().map(this::assumeCounted).toList();
       closeQueue.settleAll(counted);
       counted.forEach(OpenInodes::register);
     } finally {
@@ -234,10 +234,10 @@ final class OpenInodes implements AutoCloseable {
     }
   }
 
-  private OpenInode mayBeCounted(InodeId id) {
+  private OpenInode assumeCounted(InodeId id) {
     while (true) {
       OpenInode inode = table.computeIfAbsent(id, this::entry);
-      if (inode.mayBeCounted()) {
+      if (inode.assumeCounted()) {
         return inode;
       }
       table.remove(id, inode);

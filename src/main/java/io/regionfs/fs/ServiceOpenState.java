@@ -163,13 +163,13 @@ final class ServiceOpenState {
     if (leased) {
       leased = false;
       if (metadata.closeUnderLease(id)) {
-        mayBeCounted();
+        assumeCounted();
       }
     }
   }
 
   /** The service may count an open that this node has not asked for. */
-  void mayBeCounted() {
+  void assumeCounted() {
     open = mayBeOpen() ? open : Standing.UNKNOWN;
   }
 
