@@ -8,6 +8,7 @@ import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.AdministrationReply;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -27,7 +28,8 @@ public final class RaftLog implements ReplicatedLog, ReplicaGroup {
   private RaftLog(RaftOptions options, Replica replica, LongSupplier freeBytes) {
     leaders = new LeaderTracker(options);
     appender = new Appender();
-    barriers = new ReadBarriers(2 * options.electionTimeout().toMillis());
+    barriers =
+        new ReadBarriers(SystemEnvironment.ofProcess(), options.electionTimeout().multipliedBy(2));
     supervisor = new EngineSupervisor(options, replica, leaders, appender, barriers, freeBytes);
     membership = new ReplicaMembership(options, supervisor, leaders);
   }

@@ -3,8 +3,11 @@ package io.regionfs.metaserver.raft;
 import com.alipay.sofa.jraft.Node;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.closure.ReadIndexClosure;
+import com.alipay.sofa.jraft.error.RaftError;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -16,19 +19,28 @@ import org.jspecify.annotations.Nullable;
 final class ReadBarriers {
   private static final byte[] NO_CONTEXT = {};
 
-  private final long timeoutMillis;
+  /** The engine's timer for barriers would wake a thousand times a second, for ever. */
+  private static final long NO_ENGINE_TIMEOUT = -1;
+
+  private final Environment environment;
+  private final Duration timeout;
 
   @GuardedBy("this")
   private @Nullable Node node;
 
   @GuardedBy("this")
-  private boolean running;
+  private @Nullable Passage running;
+
+  /** One timer serves many barriers, because setting it wakes a thread. */
+  @GuardedBy("this")
+  private boolean timerSet;
 
   @GuardedBy("this")
   private @Nullable CompletableFuture<Void> next;
 
-  ReadBarriers(long timeoutMillis) {
-    this.timeoutMillis = timeoutMillis;
+  ReadBarriers(Environment environment, Duration timeout) {
+    this.environment = environment;
+    this.timeout = timeout;
   }
 
   synchronized void attach(Node newNode) {
@@ -53,7 +65,7 @@ final class ReadBarriers {
         next = new CompletableFuture<>();
       }
       mine = next;
-      if (!running) {
+      if (running == null) {
         start();
       }
     }
@@ -67,18 +79,46 @@ final class ReadBarriers {
       return;
     }
     next = null;
-    running = true;
+    Passage passage = new Passage(this, passed, environment.nanos() + timeout.toNanos());
+    running = passage;
+    if (!timerSet) {
+      setTimer(timeout);
+    }
     try {
-      node.readIndex(NO_CONTEXT, new Passage(this, passed, timeoutMillis));
+      node.readIndex(NO_CONTEXT, passage);
     } catch (IllegalStateException e) {
       node = null; // The engine is closing. It calls the passage's run from another thread.
     }
   }
 
+  @GuardedBy("this")
+  private void setTimer(Duration delay) {
+    var unused = environment.schedule(delay, this::onTimer);
+    timerSet = true;
+  }
+
+  private void onTimer() {
+    Passage passage;
+    synchronized (this) {
+      timerSet = false;
+      passage = running;
+      if (passage == null) {
+        return;
+      }
+      long left = passage.deadline - environment.nanos();
+      if (left > 0) {
+        setTimer(Duration.ofNanos(left));
+        return;
+      }
+    }
+    // Only the first outcome counts: this one, or the engine's.
+    passage.run(new Status(RaftError.ETIMEDOUT, "read-index request timeout"));
+  }
+
   private void ended() {
     boolean closed;
     synchronized (this) {
-      running = false;
+      running = null;
       start();
       closed = node == null;
     }
@@ -101,9 +141,11 @@ final class ReadBarriers {
   private static final class Passage extends ReadIndexClosure {
     private final ReadBarriers barriers;
     private final CompletableFuture<Void> passed;
+    private final long deadline;
 
-    Passage(ReadBarriers barriers, CompletableFuture<Void> passed, long timeoutMillis) {
-      super(timeoutMillis);
+    Passage(ReadBarriers barriers, CompletableFuture<Void> passed, long deadline) {
+      super(NO_ENGINE_TIMEOUT);
+      this.deadline = deadline;
       this.barriers = barriers;
       this.passed = passed;
     }
