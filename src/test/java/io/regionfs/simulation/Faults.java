@@ -2,6 +2,7 @@ package io.regionfs.simulation;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
@@ -51,15 +52,20 @@ final class Faults {
   /** While a host is without power, no other fault begins. Two losses could exceed the copies. */
   private boolean powerless;
 
-  /** Each run has only some kinds. So these meet each other more often. */
+  /**
+   * Each run has a kind that can end a lease, and only some others, so that these meet more often.
+   */
   Faults(SimulatedCluster cluster) {
     this.cluster = cluster;
     this.scheduler = cluster.scheduler;
     this.network = cluster.network;
     this.consensus = cluster.consensus;
-    while (kinds.isEmpty()) {
-      Stream.of(Kind.values()).filter(kind -> scheduler.oneIn(3)).forEach(kinds::add);
-    }
+    kinds.addAll(
+        Collections.nCopies(
+            2,
+            scheduler.oneOf(
+                List.of(Kind.KILL, Kind.KILL, Kind.ISOLATION, Kind.APART_FROM_SERVICE))));
+    Stream.of(Kind.values()).filter(kind -> scheduler.oneIn(3)).forEach(kinds::add);
     longestPause = Duration.ofSeconds(1 + scheduler.random.nextInt(5));
     mostAtOnce = scheduler.oneOf(List.of(1, 1, 2, 2, 5));
   }

@@ -11,6 +11,7 @@ import java.util.stream.Stream;
  * @param copies how many hosts keep a file
  * @param scarce whether hosts get full, so that files move or go on in further parts
  * @param moves whether files are moved, and their number of copies is changed
+ * @param seals whether files are sealed while they are in use, so that hosts keep cached copies
  */
 record Features(
     List<Load> loads,
@@ -20,6 +21,7 @@ record Features(
     boolean quota,
     boolean scarce,
     boolean moves,
+    boolean seals,
     boolean powerLoss) {
   enum Load {
     NAMES(2),
@@ -53,6 +55,7 @@ record Features(
         scheduler.oneIn(4),
         scheduler.oneIn(4),
         scheduler.oneIn(3),
+        scheduler.oneIn(5),
         scheduler.oneIn(4));
   }
 

@@ -69,12 +69,14 @@ final class FileTree {
   void work(Program program) throws InterruptedException {
     if (current.size() < mostFiles || scheduler.oneIn(replacedOneIn)) {
       create(program);
+    } else if (features.seals() && scheduler.oneIn(20)) {
+      seal(program, scheduler.oneOf(current));
     } else {
       SharedFile file = scheduler.oneOf(current);
-      boolean mayWrite = !scheduler.oneIn(3);
+      boolean mayWrite = !file.sealed && !scheduler.oneIn(3);
       tolerate(program, file, () -> use(program, file, open(program, file, mayWrite), mayWrite));
     }
-    List<SharedFile> full = current.stream().filter(SharedFile::isFull).toList();
+    List<SharedFile> full = current.stream().filter(file -> file.sealed || file.isFull()).toList();
     if (current.size() > mostFiles || (!full.isEmpty() && scheduler.oneIn(5))) {
       SharedFile file = scheduler.oneOf(full.isEmpty() ? current : full);
       current.remove(file);
@@ -169,6 +171,20 @@ final class FileTree {
     }
   }
 
+  private void seal(Program program, SharedFile file) throws InterruptedException {
+    file.sealed = true;
+    file.tell(program, "seal");
+    tolerate(
+        program,
+        file,
+        () ->
+            Programs.setAttribute(
+                program.node,
+                program.node.files().inodeOf(file.directory, file.name),
+                "sealed",
+                "1"));
+  }
+
   private void remove(Program program, SharedFile file) throws InterruptedException {
     file.removed = true;
     file.tell(program, "unlink");
@@ -185,7 +201,9 @@ final class FileTree {
       boolean excused =
           switch (e.errno()) {
             case EIO -> file.lost || faults.mayFailCallsSince(begin);
-            case ENOENT, ESTALE -> file.removed;
+            case ENOENT -> file.removed;
+            case ESTALE -> file.removed || file.sealed;
+            case EPERM -> file.sealed;
             case ENOSPC -> features.scarce();
             case EDQUOT -> features.quota();
             default -> false;

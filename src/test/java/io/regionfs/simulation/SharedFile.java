@@ -22,6 +22,9 @@ abstract class SharedFile {
   /** Whether somebody has begun to remove its name. */
   boolean removed;
 
+  /** Whether somebody has begun to seal it. */
+  boolean sealed;
+
   /** Whether a host has lost power with the only copy of a part. */
   boolean lost;
 
