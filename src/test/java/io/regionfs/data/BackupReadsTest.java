@@ -1,45 +1,35 @@
 package io.regionfs.data;
 
-import static io.regionfs.data.MovingHomes.ONE;
-import static io.regionfs.data.MovingHomes.THREE;
-import static io.regionfs.data.MovingHomes.TWO;
+import static io.regionfs.data.SimulatedHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.THREE;
+import static io.regionfs.data.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** Two files with a primary and one backup, which the third host reads. */
-@Timeout(60)
 @SuppressWarnings("MustBeClosedChecker") // closed after each test
 class BackupReadsTest {
   private static final int MIB = 1 << 20;
   private static final byte[] BYTES = RegionBytes.pattern(MIB, 1);
 
-  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-  private final MovingHomes homes = new MovingHomes(device, ONE, TWO, THREE);
+  private final SimulatedHomes homes = new SimulatedHomes(2);
   private final AtomicLong lease = new AtomicLong();
-  private final InodeId fromBackup = new InodeId(2);
-  private final InodeId fromPrimary = new InodeId(1);
+  private final InodeId fromBackup;
+  private final InodeId fromPrimary;
   private final RegionBytes third;
 
   BackupReadsTest() throws IOException {
-    homes.setAlive(THREE, false);
-    for (InodeId inode : new InodeId[] {fromPrimary, fromBackup}) {
-      homes.make(inode, 2);
-      write(inode, BYTES);
-      homes.settle(inode, MIB);
-    }
-    homes.setAlive(THREE, true);
+    fromBackup = makeFile(); // the number of the inode decides
+    fromPrimary = makeFile();
+    homes.cluster.addAll(1, SimulatedHomes.MEMORY_BYTES, "dirsync");
     third = new RegionBytes(homes.regionsAt(THREE));
   }
 
@@ -47,18 +37,20 @@ class BackupReadsTest {
   void close() throws IOException {
     third.close();
     homes.close();
-    device.close();
   }
 
-  private void write(InodeId inode, byte[] bytes) {
+  private InodeId makeFile() {
+    InodeId inode = homes.make(2);
     try (RegionBytes writer = new RegionBytes(homes.regionsAt(ONE));
         Region file = homes.regionsAt(ONE).open(inode, ONE, false)) {
-      writer.write(file, 0, bytes);
+      writer.write(file, 0, BYTES);
+      var unused = homes.host(ONE).metadata().close(inode, file.finalStat());
     }
+    return inode;
   }
 
   private Region open(NodeId host, InodeId inode) {
-    Region file = homes.regionsAt(host).open(inode, homes.attributes(inode).layout(), false);
+    Region file = homes.regionsAt(host).open(inode, homes.layout(inode), false);
     file.readsUnder(lease::get);
     return file;
   }

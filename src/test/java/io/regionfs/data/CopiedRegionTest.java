@@ -1,5 +1,8 @@
 package io.regionfs.data;
 
+import static io.regionfs.data.SimulatedHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.THREE;
+import static io.regionfs.data.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -7,16 +10,13 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
-import io.regionfs.testing.Polling;
 import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
@@ -25,95 +25,63 @@ import org.junit.jupiter.api.Test;
 /** A region of which other hosts have copies. */
 @SuppressWarnings("MustBeClosedChecker") // closed after each test
 class CopiedRegionTest {
-  private static final InodeId INODE = new InodeId(1);
-  private static final NodeId ONE = MovingHomes.ONE;
-  private static final NodeId TWO = MovingHomes.TWO;
-  private static final NodeId THREE = MovingHomes.THREE;
 
-  abstract static class WhenManyWrite extends SharedRegionContract {
-    private final DeviceUnderTest device;
-    private final Fabric fabric;
-    private final MovingHomes homes;
-    private final RemoteRegions fourth;
-    private final List<Regions> ways;
-
-    WhenManyWrite(DeviceUnderTest device) throws IOException {
-      this.device = device;
-      fabric = device.open();
-      homes = new MovingHomes(device, ONE, TWO, THREE);
-      fourth = homes.remote(fabric);
-      ways = List.of(homes.regionsAt(ONE), homes.regionsAt(TWO), homes.following(fourth));
-      homes.make(INODE, 3);
-    }
-
-    @Override
-    List<Regions> ways() {
-      return ways;
-    }
-
-    @Override
-    Region open(int way) {
-      return ways.get(way).open(INODE, homes.attributes(INODE).home(), false);
+  abstract static class WhenManyWrite extends SimulatedRegionContract {
+    WhenManyWrite(Atomics atomics) throws IOException {
+      super(atomics, 3, 3);
     }
 
     @AfterEach
-    void copiesAreEqual() throws Exception {
-      homes.assertCopiesAreEqual(INODE);
-      fourth.close();
-      homes.close();
-      assertThat(fabric.registrations()).isZero();
-      fabric.close();
-      device.close();
+    void copiesAreEqual() {
+      homes.assertCopiesAreEqual(inode);
     }
   }
 
   @Nested
   class WithGlobalAtomics extends WhenManyWrite {
     WithGlobalAtomics() throws IOException {
-      super(new SeatedDevice(Atomics.GLOBAL));
+      super(Atomics.GLOBAL);
     }
   }
 
   @Nested
   class WithAtomicsOfTheDevice extends WhenManyWrite {
     WithAtomicsOfTheDevice() throws IOException {
-      super(new SeatedDevice(Atomics.DEVICE));
+      super(Atomics.DEVICE);
     }
   }
 
   @Nested
   class WithoutAtomics extends WhenManyWrite {
     WithoutAtomics() throws IOException {
-      super(new SeatedDevice(Atomics.NONE));
+      super(Atomics.NONE);
     }
   }
 
   /** A region with its home at the first host. */
   @Nested
   class WhenHostsEnd {
-    private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-    private final MovingHomes homes;
+    private final SimulatedHomes homes;
     private final Regions two;
 
     WhenHostsEnd() throws IOException {
-      homes = new MovingHomes(device, ONE, TWO, THREE);
+      homes = new SimulatedHomes(3);
       two = homes.regionsAt(TWO);
     }
 
     @AfterEach
     void close() throws IOException {
       homes.close();
-      device.close();
     }
 
     @Test
-    void anotherHostBecomesTheHome() throws Exception {
-      homes.make(INODE, 3);
+    void anotherHostBecomesTheHome() {
+      InodeId inode = homes.make(3);
       Instant mtime = Instant.ofEpochSecond(1_000_000);
       byte[] first = RegionBytes.pattern(3_000_000, 1);
       byte[] second = RegionBytes.pattern(5_000, 2);
       try (RegionBytes bytes = new RegionBytes(two);
-          Region region = two.open(INODE, ONE, false)) {
+          Region region = two.open(inode, ONE, false)) {
         bytes.write(region, 0, first);
         long offset = bytes.append(region, second);
         bytes.overwrite(region, 0, second, 10, 20, 30, 40);
@@ -125,54 +93,53 @@ class CopiedRegionTest {
         homes.kill(ONE);
         assertThat(bytes.read(region, 0, 8 << 20)).isEqualTo(before);
         assertThat(region.stat().mtime()).isEqualTo(mtime);
-        assertThat(homes.attributes(INODE).home()).isNotEqualTo(ONE);
+        assertThat(homes.layout(inode).home()).isNotEqualTo(ONE);
         bytes.write(region, 0, second);
         assertThat(bytes.read(region, 0, second.length)).isEqualTo(second);
       }
     }
 
     @Test
-    void anEmptyFileHasANewHomeToo() throws Exception {
-      homes.make(INODE, 2);
+    void anEmptyFileHasANewHomeToo() {
+      InodeId inode = homes.make(2);
       homes.kill(ONE);
       try (RegionBytes bytes = new RegionBytes(two);
-          Region region = two.open(INODE, ONE, false)) {
+          Region region = two.open(inode, ONE, false)) {
         assertThat(bytes.read(region, 0, 100)).isEmpty();
         bytes.write(region, 0, RegionBytes.pattern(5_000, 1));
         assertThat(bytes.read(region, 0, 8 << 20)).isEqualTo(RegionBytes.pattern(5_000, 1));
-        homes.assertCopiesAreEqual(INODE);
+        homes.assertCopiesAreEqual(inode);
       }
     }
 
     @Test
-    void theNewHomeNeedNotHearThatItIsOne() throws Exception {
-      homes.make(INODE, 2);
+    void theNewHomeNeedNotHearThatItIsOne() {
+      InodeId inode = homes.make(2);
       byte[] data = RegionBytes.pattern(5_000, 1);
       try (RegionBytes bytes = new RegionBytes(two);
-          Region region = two.open(INODE, ONE, false)) {
+          Region region = two.open(inode, ONE, false)) {
         bytes.write(region, 0, data);
-        homes.failNext(new FsException(Errno.ETIMEDOUT, "as the test wants it"), true);
+        var failure = homes.failPromotion(Errno.ETIMEDOUT, true);
         homes.kill(ONE);
         assertThat(bytes.read(region, 0, 8 << 20)).isEqualTo(data);
+        assertThat(failure).isDone();
       }
-      assertThat(homes.hasFailed()).isTrue();
     }
 
     /** It was cut off, and another host has replaced it since. */
     @Test
-    void aFormerHomeMakesNoCopies() throws Exception {
-      homes.make(INODE, 2);
+    void aFormerHomeMakesNoCopies() {
+      InodeId inode = homes.make(2);
       byte[] data = RegionBytes.pattern(5_000, 1);
-      try (Fabric fabric = device.open();
-          RemoteRegions former = homes.remote(fabric);
-          RegionBytes bytes = new RegionBytes(two);
-          Region region = two.open(INODE, ONE, false)) {
+      RemoteRegions former = homes.outsider.remote();
+      try (RegionBytes bytes = new RegionBytes(two);
+          Region region = two.open(inode, ONE, false)) {
         bytes.write(region, 0, data);
-        NodeId copy = homes.attributes(INODE).layout().part(0).inSync().get(0);
+        NodeId copy = homes.layout(inode).part(0).inSync().get(0);
         for (NodeId host : List.of(ONE, copy)) {
-          assertThatThrownBy(() -> former.makeCopy(INODE, host, 5, other(copy)))
+          assertThatThrownBy(() -> former.makeCopy(inode, host, 5, other(copy)))
               .isInstanceOf(FsException.class)
-              .hasMessageContaining("region 1 is at node " + ONE);
+              .hasMessageContaining("region " + inode + " is at node " + ONE);
         }
         homes.kill(ONE);
         assertThat(bytes.read(region, 0, 8 << 20)).isEqualTo(data);
@@ -181,14 +148,14 @@ class CopiedRegionTest {
 
     /** Else it would have no copies until the last program has closed it. */
     @Test
-    void theNewHomeGivesNoFileToTheKernel() throws Exception {
-      homes.make(INODE, 2);
-      homes.kill(other(homes.attributes(INODE).layout().part(0).inSync().get(0)));
+    void theNewHomeGivesNoFileToTheKernel() {
+      InodeId inode = homes.make(2);
+      homes.kill(other(homes.layout(inode).part(0).inSync().get(0)));
       homes.kill(ONE);
-      NodeId home = homes.homeAfter(ONE, INODE);
+      NodeId home = homes.homeAfter(ONE, inode);
       Regions regions = homes.regionsAt(home);
-      try (Region region = regions.open(INODE, home, false);
-          Region another = regions.open(new InodeId(2), home, true);
+      try (Region region = regions.open(inode, home, false);
+          Region another = regions.open(homes.declare(Layout.plain(home)), home, true);
           BackingFile file = another.passThrough()) {
         assertThat(region.passThrough()).isNull();
         assertThat(file).isNotNull();
@@ -196,35 +163,41 @@ class CopiedRegionTest {
     }
 
     @Test
-    void aHomeWithoutCopiesMakesThemAfterItHasStartedAgain() throws Exception {
-      homes.make(INODE, 2);
-      NodeId home = homes.attributes(INODE).layout().part(0).inSync().get(0);
+    void aHomeWithoutCopiesMakesThemAfterItHasStartedAgain() {
+      InodeId inode = homes.make(2);
+      NodeId home = homes.layout(inode).part(0).inSync().get(0);
       homes.kill(other(home));
       homes.kill(ONE);
-      assertThat(homes.homeAfter(ONE, INODE)).isEqualTo(home);
+      assertThat(homes.homeAfter(ONE, inode)).isEqualTo(home);
       homes.restart(home);
       homes.start(ONE);
-      homes.assertCopiesAreEqual(INODE);
+      homes.assertCopiesAreEqual(inode);
+    }
+
+    private void killHomeSoon() {
+      var unused =
+          homes.cluster.runInBackground(
+              () -> {
+                homes.pause(Duration.ofMillis(2));
+                homes.host(ONE).kill();
+              });
     }
 
     @Test
-    void nothingThatWasWrittenIsLost() throws Exception {
-      homes.make(INODE, 2);
+    void nothingThatWasWrittenIsLost() {
+      InodeId inode = homes.make(2);
       int records = 400;
-      CompletableFuture<Void> killer = new CompletableFuture<>();
       try (RegionBytes bytes = new RegionBytes(two);
-          Region region = two.open(INODE, ONE, false)) {
+          Region region = two.open(inode, ONE, false)) {
         for (int i = 0; i < records; i++) {
           if (i == records / 2) {
-            var unused =
-                CompletableFuture.runAsync(() -> homes.kill(ONE))
-                    .whenComplete((done, failure) -> killer.complete(null));
+            killHomeSoon();
           }
           bytes.write(region, i * 1000L, RegionBytes.pattern(1000, i));
           byte[] read = bytes.read(region, i * 1000L, 1000);
           assertThat(read).as("record %d", i).isEqualTo(RegionBytes.pattern(1000, i));
         }
-        killer.join();
+        assertThat(homes.host(ONE).isUp()).isFalse();
         for (int i = 0; i < records; i++) {
           assertThat(bytes.read(region, i * 1000L, 1000))
               .as("record %d", i)
@@ -234,90 +207,85 @@ class CopiedRegionTest {
     }
 
     @Test
-    void aHomeThatWasCutOffHearsThatItIsNoneAnyMore() throws Exception {
-      homes.make(INODE, 2);
+    void aHomeThatWasCutOffHearsThatItIsNoneAnyMore() {
+      InodeId inode = homes.make(2);
       Regions one = homes.regionsAt(ONE);
       byte[] old = RegionBytes.pattern(5_000, 1);
       byte[] late = RegionBytes.pattern(5_000, 2);
       try (RegionBytes ones = new RegionBytes(one);
           RegionBytes twos = new RegionBytes(two);
-          Region atOne = one.open(INODE, ONE, false);
-          Region atTwo = two.open(INODE, ONE, false)) {
+          Region atOne = one.open(inode, ONE, false);
+          Region atTwo = two.open(inode, ONE, false)) {
         ones.write(atOne, 0, old);
-        homes.cutOff(ONE, INODE);
+        homes.cutOff(ONE, inode);
         twos.write(atTwo, 0, late);
         assertThat(ones.read(atOne, 0, 8 << 20)).isEqualTo(late);
         ones.write(atOne, 0, old);
         assertThat(twos.read(atTwo, 0, 8 << 20)).isEqualTo(old);
-        homes.assertCopiesAreEqual(INODE);
+        homes.assertCopiesAreEqual(inode);
       }
     }
 
     /** The former home can still be reached. Neither a stat nor the end needs an exposure. */
     @Test
-    void theSizeAtAFormerHomeIsNotBelieved() throws Exception {
-      homes.make(INODE, 2);
+    void theSizeAtAFormerHomeIsNotBelieved() {
+      InodeId inode = homes.make(2);
       Regions three = homes.regionsAt(THREE);
       try (RegionBytes twos = new RegionBytes(two);
           RegionBytes threes = new RegionBytes(three);
-          Region asksSize = two.open(INODE, ONE, false);
-          Region readsEnd = two.open(INODE, ONE, false);
-          Region seeks = two.open(INODE, ONE, false)) {
+          Region asksSize = two.open(inode, ONE, false);
+          Region readsEnd = two.open(inode, ONE, false);
+          Region seeks = two.open(inode, ONE, false)) {
         twos.write(asksSize, 0, new byte[100]);
         assertThat(twos.read(readsEnd, 100, 1)).isEmpty();
-        homes.setAlive(ONE, false);
-        try (Region atThree = three.open(INODE, homes.homeAfter(ONE, INODE), false)) {
+        var unused = homes.cutFromService(ONE);
+        try (Region atThree = three.open(inode, homes.homeAfter(ONE, inode), false)) {
           threes.write(atThree, 100, new byte[] {7});
         }
         assertThat(seeks.seek(0, true)).isEqualTo(101);
-        // A real fail-over comes seconds after the former home has noticed the end of its lease.
-        Polling.await("the new size", () -> asksSize.stat().size() == 101);
+        assertThat(asksSize.stat().size()).isEqualTo(101);
         assertThat(twos.read(readsEnd, 100, 1)).containsExactly(7);
-      } finally {
-        homes.setAlive(ONE, true);
       }
     }
 
     /** Whatever the killed home has carried out without saying so. */
     @Test
-    void noAppendIsMadeTwice() throws Exception {
-      homes.make(INODE, 2);
+    void noAppendIsMadeTwice() {
+      InodeId inode = homes.make(2);
       int threads = 4;
       int records = 300;
       AtomicInteger next = new AtomicInteger();
-      Parallel.run(
-          threads + 1,
+      homes.inParallel(
+          threads,
           index -> {
-            if (index == threads) {
-              Polling.await(() -> next.get() >= records / 2);
-              homes.kill(ONE);
-              return;
-            }
             try (RegionBytes bytes = new RegionBytes(two);
-                Region region = two.open(INODE, ONE, false)) {
+                Region region = two.open(inode, ONE, false)) {
               for (int n = next.getAndIncrement(); n < records; n = next.getAndIncrement()) {
+                if (n == records / 2) {
+                  killHomeSoon();
+                }
                 bytes.append(region, RegionBytes.pattern(n % 10 == 0 ? 20_000 : 1000, n));
               }
             }
           });
-      try (Region region = two.open(INODE, homes.attributes(INODE).home(), false)) {
+      try (Region region = two.open(inode, homes.layout(inode).home(), false)) {
         assertThat(region.stat().size()).isEqualTo(records / 10 * (20_000 + 9 * 1000L));
       }
     }
 
     @Test
-    void aLostCopyIsMadeAnew() throws Exception {
-      homes.make(INODE, 2);
-      NodeId lost = homes.attributes(INODE).layout().part(0).inSync().get(0);
+    void aLostCopyIsMadeAnew() {
+      InodeId inode = homes.make(2);
+      NodeId lost = homes.layout(inode).part(0).inSync().get(0);
       Regions one = homes.regionsAt(ONE);
       try (RegionBytes bytes = new RegionBytes(one);
-          Region region = one.open(INODE, ONE, false)) {
+          Region region = one.open(inode, ONE, false)) {
         bytes.write(region, 0, RegionBytes.pattern(3_000_000, 1));
         homes.kill(lost);
         bytes.write(region, 2_000_000, RegionBytes.pattern(3_000_000, 2));
-        Polling.await(
-            () -> homes.attributes(INODE).layout().part(0).inSync().equals(List.of(other(lost))));
-        homes.assertCopiesAreEqual(INODE);
+        homes.cluster.eventually(
+            () -> assertThat(homes.layout(inode).part(0).inSync()).containsExactly(other(lost)));
+        homes.assertCopiesAreEqual(inode);
       }
     }
 
@@ -326,52 +294,52 @@ class CopiedRegionTest {
     }
 
     @Test
-    void aHomeThatStartsAgainGoesOn() throws Exception {
-      homes.make(INODE, 2);
+    void aHomeThatStartsAgainGoesOn() {
+      InodeId inode = homes.make(2);
       byte[] data = RegionBytes.pattern(2_000_000, 1);
       try (RegionBytes bytes = new RegionBytes(two);
-          Region region = two.open(INODE, ONE, false)) {
+          Region region = two.open(inode, ONE, false)) {
         bytes.write(region, 0, data);
         homes.restart(ONE);
         assertThat(bytes.read(region, 0, 8 << 20)).isEqualTo(data);
         bytes.write(region, 1_000_000, data);
-        homes.assertCopiesAreEqual(INODE);
+        homes.assertCopiesAreEqual(inode);
       }
     }
 
     /** Nobody but the home knows that it has lost the region. */
     @Test
-    void aHomeThatHasLostItsMemoryIsReplaced() throws Exception {
-      homes.make(INODE, 2);
+    void aHomeThatHasLostItsMemoryIsReplaced() {
+      InodeId inode = homes.make(2);
       byte[] data = RegionBytes.pattern(2_000_000, 1);
       try (RegionBytes bytes = new RegionBytes(two);
-          Region region = two.open(INODE, ONE, false)) {
+          Region region = two.open(inode, ONE, false)) {
         bytes.write(region, 0, data);
         homes.restartWithoutMemory(ONE);
         assertThat(bytes.read(region, 0, 8 << 20)).isEqualTo(data);
-        homes.assertCopiesAreEqual(INODE);
+        homes.assertCopiesAreEqual(inode);
       }
     }
 
     /** Also if nobody uses it. */
     @Test
-    void aLostRegionIsFound() throws Exception {
-      homes.make(INODE, 2);
+    void aLostRegionIsFound() {
+      InodeId inode = homes.make(2);
       homes.restartWithoutMemory(ONE);
-      assertThat(homes.homeAfter(ONE, INODE)).isNotEqualTo(ONE);
-      homes.assertCopiesAreEqual(INODE);
+      assertThat(homes.homeAfter(ONE, inode)).isNotEqualTo(ONE);
+      homes.assertCopiesAreEqual(inode);
     }
 
     @Test
-    void aRegionWithCopiesMoves() throws Exception {
-      homes.make(INODE, 2);
+    void aRegionWithCopiesMoves() {
+      InodeId inode = homes.make(2);
       byte[] data = RegionBytes.pattern(2_000_000, 1);
       try (RegionBytes bytes = new RegionBytes(two);
-          Region region = two.open(INODE, ONE, false)) {
+          Region region = two.open(inode, ONE, false)) {
         bytes.write(region, 0, data);
-        assertThat(homes.move(INODE)).isEmpty();
+        assertThat(homes.move(inode, ONE, TWO)).isEmpty();
         assertThat(bytes.read(region, 0, 8 << 20)).isEqualTo(data);
-        homes.assertCopiesAreEqual(INODE);
+        homes.assertCopiesAreEqual(inode);
       }
     }
   }

@@ -1,8 +1,8 @@
 package io.regionfs.data;
 
-import static io.regionfs.data.MovingHomes.ONE;
-import static io.regionfs.data.MovingHomes.THREE;
-import static io.regionfs.data.MovingHomes.TWO;
+import static io.regionfs.data.SimulatedHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.THREE;
+import static io.regionfs.data.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,12 +11,9 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.HomeCall;
-import io.regionfs.testing.Polling;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.soft.SeatedDevice;
+import io.regionfs.proto.Reply;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
@@ -25,33 +22,28 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** A file for which none of three hosts has room. Each has 10 MiB left. */
-@Timeout(120)
 @SuppressWarnings("MustBeClosedChecker") // closed after each test
 class FurtherPartTest {
-  private static final InodeId INODE = new InodeId(1);
   private static final int MIB = 1 << 20;
   private static final int FREE = 10 * MIB;
 
-  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-  private final MovingHomes homes = new MovingHomes(device, ONE, TWO, THREE);
-  private final Fabric fabric = device.open();
-  private final RemoteRegions fourth = homes.remote(fabric);
+  private final SimulatedHomes homes = new SimulatedHomes(3);
+  private final InodeId inode = homes.declare(Layout.plain(ONE));
+  private final RemoteRegions fourth = homes.outsider.remote();
   private final Regions one = homes.regionsAt(ONE);
-  private final Regions other = homes.following(fourth);
+  private final Regions other = homes.outsider.regions();
   private final RegionBytes ones = new RegionBytes(one);
   private final RegionBytes others = new RegionBytes(other);
-  private final Region atOne = one.open(INODE, ONE, true);
-  private final Region elsewhere = other.open(INODE, ONE, false);
+  private final Region atOne = one.open(inode, ONE, true);
+  private final Region elsewhere = other.open(inode, ONE, false);
 
   FurtherPartTest() throws IOException {
     for (NodeId host : List.of(ONE, TWO, THREE)) {
-      try (Region ballast = fourth.open(new InodeId(100 + host.value()), host, true)) {
-        ballast.allocate(FallocateMode.ALLOCATE, 0, MovingHomes.MEMORY_BYTES - FREE);
-      }
+      homes.leaveFree(host, FREE);
     }
+    homes.awaitFigures();
   }
 
   @AfterEach
@@ -60,14 +52,20 @@ class FurtherPartTest {
     elsewhere.close();
     ones.close();
     others.close();
-    fourth.close();
     homes.close();
-    fabric.close();
-    device.close();
   }
 
   private Layout layout() {
-    return homes.attributes(INODE).layout();
+    return homes.layout(inode);
+  }
+
+  private Layout changeLayout(Layout next) {
+    return homes
+        .cluster
+        .operator()
+        .metadata()
+        .changeLayout(inode, next, NodeId.NONE, false)
+        .layout();
   }
 
   private static byte[] block(int number) {
@@ -101,14 +99,14 @@ class FurtherPartTest {
   }
 
   @Test
-  void whoKnowsTheOldLayoutFindsTheNewPart() throws IOException {
+  void whoKnowsTheOldLayoutFindsTheNewPart() {
     appendBlocks(0, 10);
-    try (Region reader = other.open(INODE, ONE, false);
-        Region writer = other.open(INODE, ONE, false);
-        Region appender = other.open(INODE, ONE, false);
-        Region cutter = one.open(INODE, ONE, false);
-        Region kernel = one.open(INODE, ONE, false);
-        Region unused = other.open(INODE, ONE, false)) {
+    try (Region reader = other.open(inode, ONE, false);
+        Region writer = other.open(inode, ONE, false);
+        Region appender = other.open(inode, ONE, false);
+        Region cutter = one.open(inode, ONE, false);
+        Region kernel = one.open(inode, ONE, false);
+        Region unused = other.open(inode, ONE, false)) {
       assertBlocks(others, reader, 10);
       others.write(writer, 9 * MIB, block(9));
       ones.write(atOne, 10 * MIB, block(99));
@@ -127,15 +125,15 @@ class FurtherPartTest {
   }
 
   @Test
-  void theFenceMovesWithThePart() throws Exception {
+  void theFenceMovesWithThePart() {
     appendBlocks(0, 11);
     elsewhere.allocate(FallocateMode.PUNCH_HOLE, 0, 9 * MIB);
     NodeId spare = layout().partOf(TWO) < 0 ? TWO : THREE;
 
-    assertThat(homes.move(INODE, ONE, spare)).isEmpty();
-    assertThat(homes.move(INODE, spare, ONE)).isEmpty();
+    assertThat(homes.move(inode, ONE, spare)).isEmpty();
+    assertThat(homes.move(inode, spare, ONE)).isEmpty();
 
-    try (Region stale = other.open(INODE, ONE, false)) {
+    try (Region stale = other.open(inode, ONE, false)) {
       assertThat(others.read(stale, 10 * MIB, MIB)).isEqualTo(block(10));
     }
   }
@@ -176,13 +174,19 @@ class FurtherPartTest {
   @Test
   void aHostThatIsFullByNowIsPassedOver() {
     appendBlocks(0, 10);
-    try (Region ballast = fourth.open(new InodeId(100 + THREE.value()), THREE, false)) {
-      ballast.allocate(FallocateMode.ALLOCATE, 0, MovingHomes.MEMORY_BYTES - FREE + MIB);
-    }
-    homes.freezeFigures();
-    try (Region ballast = fourth.open(new InodeId(100 + TWO.value()), TWO, false)) {
-      ballast.allocate(FallocateMode.ALLOCATE, 0, MovingHomes.MEMORY_BYTES);
-    }
+    homes.leaveFree(THREE, FREE - MIB);
+    homes.awaitFigures();
+    CompletableFuture<Reply> frozen = new CompletableFuture<>();
+    var unused =
+        homes.network.intercept(
+            (call, responder, next) ->
+                next.handle(
+                    call.request(),
+                    reply ->
+                        responder.reply(
+                            reply.hasNodes() && !frozen.complete(reply) ? frozen.join() : reply)));
+    assertThat(homes.outsider.metadata().nodes()).hasSize(3);
+    homes.leaveFree(TWO, 0);
 
     appendBlocks(10, 11);
 
@@ -191,10 +195,10 @@ class FurtherPartTest {
   }
 
   @Test
-  void aHostThatIsBeingDrainedGetsNoPart() throws Exception {
+  void aHostThatIsBeingDrainedGetsNoPart() {
     appendBlocks(0, 10);
     for (NodeId host : List.of(TWO, THREE)) {
-      var unused = homes.call(host, HomeCall.newBuilder().setTakeNoFiles(true).build());
+      var unused = homes.call(host, HomeCall.newBuilder().setTakeNoFiles(true));
     }
 
     assertThatThrownBy(() -> appendBlocks(10, 11)).hasMessageContaining("ENOSPC");
@@ -205,17 +209,18 @@ class FurtherPartTest {
   void hostsThatAppendAtOnceLoseNothing() {
     int length = 100_000;
     Map<Long, Integer> appended = new ConcurrentHashMap<>();
-    CompletableFuture<Void> home =
-        CompletableFuture.runAsync(
+    var home =
+        homes.cluster.runInBackground(
             () -> {
               for (int i = 0; i < 120; i++) {
                 appended.put(ones.append(atOne, RegionBytes.pattern(length, i)), i);
+                homes.pause(Duration.ofMillis(5));
               }
             });
     for (int i = 120; i < 240; i++) {
       appended.put(others.append(elsewhere, RegionBytes.pattern(length, i)), i);
     }
-    home.join();
+    homes.cluster.join(home);
 
     assertThat(atOne.stat().size()).isEqualTo(240L * length);
     assertThat(appended).hasSize(240);
@@ -253,32 +258,37 @@ class FurtherPartTest {
   @Test
   void aChangeThatComesTooLateIsMadeAgain() {
     appendBlocks(0, 10);
-    homes.beforeNextChange(
-        () -> {
-          var unused = homes.changeLayout(INODE, layout()); // as one who has waited long enough
-          ones.write(atOne, 9 * MIB, block(9));
-        });
     ones.write(atOne, 9 * MIB, block(99));
+    var changes =
+        homes.network.record(
+            call ->
+                call.from().equals("outsider") && call.request().getOperation().hasChangeLayout());
+    Runnable arrive = homes.network.hold(changes::contains);
+    var append = homes.cluster.runInBackground(() -> appendBlocks(10, 11));
+    homes.cluster.eventually(() -> assertThat(changes).isNotEmpty());
 
-    appendBlocks(10, 11);
+    var unused = changeLayout(layout()); // as one who has waited long enough
+    ones.write(atOne, 9 * MIB, block(9));
+    arrive.run();
+    homes.cluster.join(append);
 
     assertBlocks(ones, atOne, 11);
   }
 
   /** The calls of a writer that was paused while it made a further part at the same host. */
   @Test
-  void aLateWriterDoesNotHarmTheFileThatHasMovedToItsTarget() throws Exception {
+  void aLateWriterDoesNotHarmTheFileThatHasMovedToItsTarget() {
     appendBlocks(0, 2);
     long next = layout().version() + 1;
-    var unused = fourth.fence(INODE, ONE, next);
-    try (Region part = fourth.beginPart(INODE, TWO, next, 0)) {
-      var raised = homes.changeLayout(INODE, layout()); // as one who has waited long enough
-      assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
-      assertThat(layout().version()).isGreaterThan(raised.layout().version());
+    var unused = fourth.fence(inode, ONE, next);
+    try (Region part = fourth.beginPart(inode, TWO, next, 0)) {
+      var raised = changeLayout(layout()); // as one who has waited long enough
+      assertThat(homes.move(inode, ONE, TWO)).isEmpty();
+      assertThat(layout().version()).isGreaterThan(raised.version());
 
       assertThatThrownBy(() -> part.truncate(0)).hasMessageContaining("EIO");
       assertThatThrownBy(() -> others.write(part, 0, block(99))).hasMessageContaining("EIO");
-      assertThatThrownBy(() -> fourth.beginPart(INODE, THREE, next, 0))
+      assertThatThrownBy(() -> fourth.beginPart(inode, THREE, next, 0))
           .hasMessageContaining("ESTALE");
     }
 
@@ -287,43 +297,42 @@ class FurtherPartTest {
   }
 
   @Test
-  void theReplicaOfAWriterThatHasDiedIsFreed() throws Exception {
+  void theReplicaOfAWriterThatHasDiedIsFreed() {
     appendBlocks(0, 1);
     long before = homes.usedBytes(TWO);
-    try (Region part = fourth.beginPart(INODE, TWO, layout().version() + 1, MIB)) {
+    try (Region part = fourth.beginPart(inode, TWO, layout().version() + 1, MIB)) {
       others.write(part, MIB, block(1));
     }
     homes.restart(TWO);
-    assertThatThrownBy(() -> fourth.replaceLost(INODE, TWO)).hasMessageContaining("EBUSY");
+    assertThatThrownBy(() -> fourth.replaceLost(inode, TWO)).hasMessageContaining("EBUSY");
     assertThat(homes.usedBytes(TWO)).isGreaterThan(before);
-    var raised = homes.changeLayout(INODE, layout()); // as one who has waited long enough
-    Polling.await(() -> homes.usedBytes(TWO) <= before);
-    assertThat(raised.layout().hosts()).containsExactly(ONE);
+    var raised = changeLayout(layout()); // as one who has waited long enough
+    homes.cluster.eventually(() -> assertThat(homes.usedBytes(TWO)).isLessThanOrEqualTo(before));
+    assertThat(raised.hosts()).containsExactly(ONE);
   }
 
   @Test
   void thePartOfAWriterThatDiesAfterItsCommitIsUsedAndTheTailIsFreed() {
     appendBlocks(0, 2);
     long next = layout().version() + 1;
-    var unused = fourth.fence(INODE, ONE, next);
-    try (Region part = fourth.beginPart(INODE, TWO, next, MIB)) {
+    var unused = fourth.fence(inode, ONE, next);
+    try (Region part = fourth.beginPart(inode, TWO, next, MIB)) {
       others.write(part, MIB, block(1));
     }
-    var changed = homes.changeLayout(INODE, layout().withComponent(MIB, List.of(TWO)));
+    var changed = changeLayout(layout().withComponent(MIB, List.of(TWO)));
 
     assertBlocks(ones, atOne, 2);
     Instant modified = atOne.stat().mtime();
     assertThat(atOne.finalStat().allocatedBytes()).isEqualTo(2L * MIB);
     assertThat(atOne.stat().mtime()).isEqualTo(modified);
-    assertThat(layout()).isEqualTo(changed.layout());
+    assertThat(layout()).isEqualTo(changed);
     assertBlocks(others, elsewhere, 2);
   }
 
-  /** Takes the ten seconds that others wait for the host that has fenced the file. */
   @Test
   void aFenceOfAHostThatHasDiedIsUndone() {
     appendBlocks(0, 1);
-    var unused = fourth.fence(INODE, ONE, layout().version() + 1);
+    var unused = fourth.fence(inode, ONE, layout().version() + 1);
 
     assertBlocks(ones, atOne, 1);
 
@@ -346,7 +355,7 @@ class FurtherPartTest {
   @Test
   void aProgramThatUsesTheFileAsMemoryFollows() {
     appendBlocks(0, 10);
-    try (RemoteMemory memory = fourth.openMemory(INODE, layout())) {
+    try (RemoteMemory memory = fourth.openMemory(inode, layout())) {
       long word = 10 * MIB - Long.BYTES;
       Words.put(memory, word, 5);
       appendBlocks(10, 11);

@@ -9,11 +9,11 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.ChangeLayout;
 import io.regionfs.simulation.Network;
+import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.time.Duration;
@@ -57,13 +57,12 @@ class HomeChangeTest {
   }
 
   private void make(int hosts) throws IOException {
-    make(hosts, SimulatedHomes.SEED);
+    make(hosts, SimulatedCluster.SEED);
   }
 
   private void make(int hosts, long seed) throws IOException {
-    homes = new SimulatedHomes(HOSTS.size(), seed);
-    inode = homes.declare(Layout.plain(ONE));
-    homes.make(inode, hosts);
+    homes = new SimulatedHomes(HOSTS.size(), new SimulatedCluster(seed));
+    inode = homes.make(hosts);
     fourth = homes.outsider.remote();
     bytes = new RegionBytes(fourth);
     region = homes.outsider.regions().open(inode, ONE, false);
@@ -213,7 +212,7 @@ class HomeChangeTest {
 
   static LongStream seeds() {
     long count = Long.getLong("regionfs.seeds", Rounds.of(2, 16));
-    return LongStream.range(SimulatedHomes.SEED, SimulatedHomes.SEED + count);
+    return LongStream.range(SimulatedCluster.SEED, SimulatedCluster.SEED + count);
   }
 
   @ParameterizedTest(name = "seed {0}")
@@ -223,14 +222,14 @@ class HomeChangeTest {
     Random random = new Random(seed);
     for (int round = 0; round < 8; round++) {
       homes.assertCopiesAreEqual(inode);
-      var changes = homes.runInBackground(() -> change(random, 6));
+      var changes = homes.cluster.runInBackground(() -> change(random, 6));
       homes.pause(Duration.ofMillis(20));
       disturb(random);
       if (random.nextBoolean()) {
         homes.assertCopiesAreEqual(inode);
         disturb(random);
       }
-      homes.join(changes);
+      homes.cluster.join(changes);
     }
     homes.assertCopiesAreEqual(inode);
     homes.kill(home());

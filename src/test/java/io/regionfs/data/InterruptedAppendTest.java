@@ -1,8 +1,9 @@
 package io.regionfs.data;
 
-import static io.regionfs.data.MovingHomes.ONE;
-import static io.regionfs.data.MovingHomes.THREE;
-import static io.regionfs.data.MovingHomes.TWO;
+import static io.regionfs.data.SimulatedHomes.FOUR;
+import static io.regionfs.data.SimulatedHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.THREE;
+import static io.regionfs.data.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,42 +12,27 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
-import io.regionfs.proto.Request;
-import io.regionfs.rpc.RpcClient;
-import io.regionfs.rpc.RpcException;
-import io.regionfs.rpc.RpcHandler;
-import io.regionfs.rpc.RpcServer;
-import io.regionfs.rpc.RpcTransport;
-import io.regionfs.threads.DaemonThreads;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.soft.SeatedDevice;
+import io.regionfs.restart.MountRecords;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** An append whose bytes arrive late, or whose answer is lost, while others go on appending. */
-@Timeout(120)
-@SuppressWarnings("MustBeClosedChecker") // closed after each test
+@SuppressWarnings({
+  "MustBeClosedChecker",
+  "NullAway.Init"
+}) // each test makes a file, and close() ends all
 class InterruptedAppendTest {
-  private static final InodeId INODE = new InodeId(1);
-  private static final NodeId FOUR = new NodeId(10);
   private static final int STRIPE = 64 << 10;
   private static final byte[] LONG = RegionBytes.pattern(3 * STRIPE + 5, 1);
 
@@ -71,104 +57,90 @@ class InterruptedAppendTest {
     FAIL_OVER
   }
 
-  private interface Step {
-    void run() throws Exception;
-  }
-
-  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-  private final MovingHomes homes = new MovingHomes(device, ONE, TWO, THREE, FOUR);
-  private final HoldableFabric slowFabric = new HoldableFabric(device.open());
-  private final Fabric otherFabric = device.open();
-
-  /** Runs when the next append has been made, and its answer is lost then. */
-  private final AtomicReference<@Nullable Step> beforeAnswer = new AtomicReference<>();
-
-  private final RemoteRegions slowHost = homes.remote(slowFabric, LosingAnswers::new);
-  private final RemoteRegions otherHost = homes.remote(otherFabric);
-  private final Regions slow = homes.following(slowHost);
-  private final Regions other = homes.following(otherHost);
+  private final SimulatedHomes homes = new SimulatedHomes(4);
+  private final CompletableFuture<Void> waiting = new CompletableFuture<>();
+  private final CompletableFuture<Void> released = new CompletableFuture<>();
+  private final Regions slow =
+      homes.addOutsider("slow", GatedFabric.by((peer, bytes) -> waitIfHeld(peer))).regions();
+  private final Regions other = homes.outsider.regions();
   private final RegionBytes slowBytes = new RegionBytes(slow);
   private final RegionBytes otherBytes = new RegionBytes(other);
   private final ByteArrayOutputStream expected = new ByteArrayOutputStream();
+  private InodeId inode;
+
+  /** Transfers of the slow host to this address wait until they are released. */
+  private @Nullable InetSocketAddress held;
 
   InterruptedAppendTest() throws IOException {}
 
   @AfterEach
   void close() throws IOException {
-    slowFabric.release();
     slowBytes.close();
     otherBytes.close();
-    slowHost.close();
-    otherHost.close();
     homes.close();
-    slowFabric.close();
-    otherFabric.close();
-    device.close();
   }
 
-  private final class LosingAnswers implements RpcTransport {
-    private final RpcTransport transport;
-
-    LosingAnswers(RpcTransport transport) {
-      this.transport = transport;
+  private void waitIfHeld(InetSocketAddress peer) {
+    if (peer.equals(held)) {
+      waiting.complete(null);
+      homes.cluster.join(released);
     }
+  }
 
-    @Override
-    public RpcClient client(InetSocketAddress peer) {
-      RpcClient client = transport.client(peer);
-      return new RpcClient() {
-        @Override
-        public Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
-            throws RpcException, InterruptedException {
-          Reply reply = client.call(request, deadline, abandoned);
-          Step step = appends(request.getHome(), reply) ? beforeAnswer.getAndSet(null) : null;
-          if (step == null) {
-            return reply;
-          }
-          try {
-            step.run();
-          } catch (Exception e) {
-            throw new AssertionError(e);
-          }
-          throw new RpcException(RpcException.Outcome.UNKNOWN, "the answer is lost");
-        }
+  /**
+   * Loses the answer to the next append that is made. The slow host reaches no home until the step
+   * has run. The result completes then.
+   */
+  private CompletableFuture<Boolean> insteadOfAnswer(Runnable step) {
+    CompletableFuture<Void> lost = new CompletableFuture<>();
+    var unused =
+        homes.network.intercept(
+            (call, responder, next) ->
+                next.handle(
+                    call.request(),
+                    reply -> {
+                      if (!(call.from().equals("slow")
+                          && appends(call.request().getHome(), reply)
+                          && lost.complete(null))) {
+                        responder.reply(reply);
+                      }
+                    }));
+    Runnable release =
+        homes.network.hold(
+            call -> lost.isDone() && call.from().equals("slow") && call.request().hasHome());
+    return homes.cluster.runInBackground(
+        () -> {
+          homes.cluster.join(lost);
+          step.run();
+          release.run();
+        });
+  }
 
-        @Override
-        public void close() {
-          client.close();
-        }
-      };
+  private static boolean appends(HomeCall call, Reply reply) {
+    return reply.getErrno() == 0
+        && (call.getAppend().getId() | call.getStore().getId() | call.getCommitAppend().getId())
+            != 0;
+  }
+
+  private void restartWithoutRecords() {
+    homes.host(ONE).kill();
+    try {
+      MountRecords.discardAppends(homes.host(ONE).memory().resolve(".."));
+    } catch (IOException e) {
+      throw new AssertionError(e);
     }
-
-    private boolean appends(HomeCall call, Reply reply) {
-      return reply.getErrno() == 0
-          && (call.getAppend().getId() | call.getStore().getId() | call.getCommitAppend().getId())
-              != 0;
-    }
-
-    @Override
-    public RpcServer serve(InetSocketAddress listen, RpcHandler handler) throws IOException {
-      return transport.serve(listen, handler);
-    }
-
-    @Override
-    public void close() {}
+    // The home compares the ages of the append and of its records. That is right only if it was
+    // down for longer than a request travels.
+    homes.cluster.pass(Duration.ofSeconds(1));
+    homes.start(ONE);
   }
 
   private Layout layout() {
-    return homes.attributes(INODE).layout();
-  }
-
-  private void make(Shape shape) {
-    homes.declare(INODE, shape.layout);
-    other.open(INODE, shape.layout, true).close();
-    if (shape.layout.wanted() > 1) {
-      other.keepCopies(INODE, shape.layout, shape.layout.wanted());
-    }
+    return homes.layout(inode);
   }
 
   private void otherAppends(int count, int length) {
-    try (Region file = other.open(INODE, layout(), false)) {
+    try (Region file = other.open(inode, layout(), false)) {
       for (int i = 0; i < count; i++) {
         byte[] data = RegionBytes.pattern(length, 100 + i);
         assertThat(otherBytes.append(file, data)).isEqualTo(expected.size());
@@ -177,13 +149,13 @@ class InterruptedAppendTest {
     }
   }
 
-  private void happen(Event event) throws Exception {
+  private void happen(Event event) {
     switch (event) {
       case NOTHING -> {}
       case RESTART -> homes.restart(ONE);
       case MOVE -> {
         NodeId free = layout().partOf(FOUR) < 0 ? FOUR : THREE;
-        assertThat(homes.move(INODE, ONE, free)).isEmpty();
+        assertThat(homes.move(inode, ONE, free)).isEmpty();
         homes.kill(ONE);
       }
       case FAIL_OVER -> homes.kill(ONE);
@@ -191,7 +163,7 @@ class InterruptedAppendTest {
   }
 
   private void assertHasExpectedBytes() {
-    try (Region file = other.open(INODE, layout(), false)) {
+    try (Region file = other.open(inode, layout(), false)) {
       assertThat(Arrays.mismatch(otherBytes.read(file, 0, 8 << 20), expected.toByteArray()))
           .isEqualTo(-1);
     }
@@ -206,22 +178,20 @@ class InterruptedAppendTest {
     "STRIPED, MOVE",
     "BOTH, FAIL_OVER"
   })
-  void lateBytesOverwriteNothing(Shape shape, Event event, @TempDir Path records) throws Exception {
-    homes.keepRecordsIn(records);
-    make(shape);
-    try (Region file = slow.open(INODE, layout(), false)) {
+  void lateBytesOverwriteNothing(Shape shape, Event event) {
+    inode = homes.make(shape.layout);
+    try (Region file = slow.open(inode, layout(), false)) {
       assertThat(slowBytes.append(file, LONG)).isZero();
       expected.writeBytes(LONG);
-      slowFabric.hold(homes.dataAddress(shape.layout.hasSeveralParts() ? TWO : ONE));
-      FutureTask<Long> late = new FutureTask<>(() -> slowBytes.append(file, LONG));
-      DaemonThreads.start(late, "late-append");
-      slowFabric.awaitTransfer();
+      held = homes.outsider.metadata().node(shape.layout.hasSeveralParts() ? TWO : ONE).data();
+      var late = homes.cluster.inBackground(() -> slowBytes.append(file, LONG));
+      homes.cluster.join(waiting);
 
       happen(event);
       otherAppends(3, LONG.length);
-      slowFabric.release();
+      released.complete(null);
 
-      assertThat(late.get()).isEqualTo(expected.size());
+      assertThat(homes.cluster.join(late)).isEqualTo(expected.size());
       expected.writeBytes(LONG);
     }
     assertHasExpectedBytes();
@@ -239,31 +209,30 @@ class InterruptedAppendTest {
     "BOTH, RESTART, 10",
     "BOTH, FAIL_OVER, 100000"
   })
-  void anAppendWhoseAnswerIsLostIsMadeOnce(
-      Shape shape, Event event, int length, @TempDir Path records) throws Exception {
-    homes.keepRecordsIn(records);
-    make(shape);
+  void anAppendWhoseAnswerIsLostIsMadeOnce(Shape shape, Event event, int length) {
+    inode = homes.make(shape.layout);
     byte[] data = RegionBytes.pattern(length, 2);
     expected.writeBytes(data);
-    beforeAnswer.set(
-        () -> {
-          otherAppends(300, 10);
-          happen(event);
-        });
-    try (Region file = slow.open(INODE, layout(), false)) {
+    var step =
+        insteadOfAnswer(
+            () -> {
+              otherAppends(300, 10);
+              happen(event);
+            });
+    try (Region file = slow.open(inode, layout(), false)) {
       assertThat(slowBytes.append(file, data)).isZero();
     }
-    assertThat(beforeAnswer.get()).isNull();
+    assertThat(step).isDone();
     assertHasExpectedBytes();
   }
 
   @ParameterizedTest
   @EnumSource(names = {"PLAIN", "STRIPED"})
   void aHomeWithoutItsRecordsSaysThatItCannotTell(Shape shape) {
-    make(shape);
+    inode = homes.make(shape.layout);
     expected.writeBytes(LONG);
-    beforeAnswer.set(() -> homes.restart(ONE));
-    try (Region file = slow.open(INODE, layout(), false)) {
+    var unused = insteadOfAnswer(this::restartWithoutRecords);
+    try (Region file = slow.open(inode, layout(), false)) {
       assertThatThrownBy(() -> slowBytes.append(file, LONG)).hasMessageContaining("EIO");
     }
     assertHasExpectedBytes();
@@ -271,10 +240,10 @@ class InterruptedAppendTest {
 
   @Test
   void turnsThatEndWellChangeNoLayout() {
-    make(Shape.STRIPED);
+    inode = homes.make(Shape.STRIPED.layout);
     long version = layout().version();
     otherAppends(3, LONG.length);
-    try (Region file = slow.open(INODE, layout(), false)) {
+    try (Region file = slow.open(inode, layout(), false)) {
       file.truncate(10);
       assertThat(slowBytes.append(file, LONG)).isEqualTo(10);
     }

@@ -1,72 +1,63 @@
 package io.regionfs.data;
 
-import static io.regionfs.data.MovingHomes.ONE;
-import static io.regionfs.data.MovingHomes.TWO;
-import static io.regionfs.testing.Polling.await;
+import static io.regionfs.data.SimulatedHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.TWO;
+import static io.regionfs.data.SimulatedHomes.about;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.meta.Metadata;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.FileGroup;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Ping;
 import io.regionfs.store.RegionSlot;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** Hosts find out which bytes they have lost, and which they need not keep. */
-@Timeout(60)
 class LostCopiesTest {
-  private static final InodeId INODE = new InodeId(1);
   private static final int FILES = 200;
 
-  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-  private final MovingHomes homes = new MovingHomes(device);
+  private final SimulatedHomes homes = new SimulatedHomes(2);
 
   LostCopiesTest() throws IOException {}
 
   @AfterEach
   void close() throws IOException {
     homes.close();
-    device.close();
   }
 
   private List<InodeId> makeMany() {
-    List<InodeId> files = LongStream.rangeClosed(1, FILES).mapToObj(InodeId::new).toList();
-    files.forEach(file -> homes.make(file, 2));
-    return files;
+    return Stream.generate(() -> homes.make(2)).limit(FILES).toList();
+  }
+
+  /** The service lists an empty file at its home only while some node has it open for writing. */
+  private void keepOpen(InodeId inode) {
+    assertThat(homes.host(TWO).metadata().open(inode, true).atHome()).isTrue();
   }
 
   private long lostAt(NodeId host) {
-    return homes.keeper(host).inventory().lost().stream().mapToLong(FileGroup::getCount).sum();
+    return homes.replicator(host).inventory().lost().stream().mapToLong(FileGroup::getCount).sum();
   }
 
   @Test
-  void theHomeKnowsOfAllLostCopiesWhenTheirHostHasStarted() throws Exception {
+  void theHomeKnowsOfAllLostCopiesWhenTheirHostHasStarted() {
     List<InodeId> files = makeMany();
     homes.restartWithoutMemory(TWO);
 
-    int lacking = homes.keeper(ONE).repairs().regions();
-    int copied = homes.keeper(ONE).copiedRegionCount();
+    int lacking = homes.replicator(ONE).repairs().regions();
+    int copied = homes.replicator(ONE).copiedRegionCount();
     long lost = lostAt(TWO);
     // The home may have noticed some by itself, and have had the service forget them.
     long unlisted =
-        files.stream()
-            .filter(file -> homes.attributes(file).layout().part(0).inSync().isEmpty())
-            .count();
-    int there = homes.keeper(TWO).heldCopyCount();
+        files.stream().filter(file -> homes.layout(file).part(0).inSync().isEmpty()).count();
+    int there = homes.replicator(TWO).heldCopyCount();
     assertThat(lacking + there).isGreaterThanOrEqualTo(FILES);
     assertThat(lost + unlisted + there).isGreaterThanOrEqualTo(FILES);
     assertThat(copied).isLessThanOrEqualTo(there);
@@ -78,93 +69,99 @@ class LostCopiesTest {
   }
 
   @Test
-  void allCopiesOfAHostThatHasEndedAreMissed() throws Exception {
+  void allCopiesOfAHostThatHasEndedAreMissed() {
     makeMany();
     homes.kill(TWO);
-    await(() -> homes.keeper(ONE).uncopiedRegionCount() == FILES);
-    assertThat(homes.keeper(ONE).repairs().regions()).isEqualTo(FILES);
-    assertThat(homes.keeper(ONE).copiedRegionCount()).isZero();
+    homes.cluster.eventually(
+        () -> assertThat(homes.replicator(ONE).uncopiedRegionCount()).isEqualTo(FILES));
+    assertThat(homes.replicator(ONE).repairs().regions()).isEqualTo(FILES);
+    assertThat(homes.replicator(ONE).copiedRegionCount()).isZero();
   }
 
   @Test
-  void aCopyThatWasGivenUpWhileItsHostWasAwayIsFreed() throws Exception {
-    homes.make(INODE, 2);
-    homes.whileSilent(
-        TWO,
-        () -> {
-          homes.setAlive(TWO, false);
-          homes.want(INODE, 1);
-          homes.regionsAt(ONE).keepCopies(INODE, ONE, 1);
-          homes.restart(ONE); // it forgets what it had to tell the other host
-        });
-    assertThat(homes.keeper(TWO).heldCopyCount()).isOne();
-    homes.setAlive(TWO, true);
-    await(() -> homes.keeper(TWO).heldCopyCount() == 0);
+  void aCopyThatWasGivenUpWhileItsHostWasAwayIsFreed() {
+    InodeId inode = homes.make(2);
+    Runnable heal = homes.cutFromService(TWO);
+    Runnable listen = homes.network.drop(call -> call.to().equals(homes.host(TWO).name));
+    homes.cluster.awaitLeaseEnd(homes.host(TWO));
+    homes.want(inode, 1);
+    homes.regionsAt(ONE).keepCopies(inode, ONE, 1);
+    homes.restart(ONE); // it forgets what it had to tell the other host
+    listen.run();
+    assertThat(homes.replicator(TWO).heldCopyCount()).isOne();
+    heal.run();
+    homes.cluster.eventually(() -> assertThat(homes.replicator(TWO).heldCopyCount()).isZero());
   }
 
   @Test
-  void aHomeLearnsOfCopiesThatWereAskedForWhileItWasAway() throws Exception {
-    homes.make(INODE, 1);
-    homes.want(INODE, 2);
+  void aHomeLearnsOfCopiesThatWereAskedForWhileItWasAway() {
+    InodeId inode = homes.make(1);
+    keepOpen(inode);
+    homes.want(inode, 2);
     homes.restart(ONE);
-    homes.assertCopiesAreEqual(INODE);
+    homes.assertCopiesAreEqual(inode);
   }
 
   @Test
-  void idleHostsStopLookingAtEachOther() throws Exception {
-    AtomicInteger asked = new AtomicInteger();
-    homes.onAsked = host -> asked.incrementAndGet();
-    homes.make(INODE, 2);
-    await(() -> asked.get() > 0);
-    while (asked.getAndSet(0) > 0) {
-      Thread.sleep(1000);
-    }
+  void idleHostsStopLookingAtEachOther() {
+    InodeId inode = homes.make(2);
+    // A host that keeps looking fetches the list of nodes whenever its cached one is too old.
+    var looks = homes.network.record(call -> call.request().getQuery().hasNodes());
+    homes.cluster.eventually(() -> assertThat(looks).isNotEmpty());
+    homes.cluster.eventually(
+        () -> {
+          looks.clear();
+          homes.cluster.pass(Metadata.RECENT_NODES.multipliedBy(2));
+          assertThat(looks).isEmpty();
+        });
     homes.kill(ONE);
-    assertThat(homes.homeAfter(ONE, INODE)).isEqualTo(TWO);
+    assertThat(homes.homeAfter(ONE, inode)).isEqualTo(TWO);
   }
 
   @Test
-  void aHomeThatWaitsForTheServiceStopsReadersWhenItsLeaseEnds() throws Exception {
-    homes.make(INODE, 2);
-    RegionSlot slot = homes.memory(ONE).find(INODE).slot();
-    CompletableFuture<Void> answer = new CompletableFuture<>();
-    Set<String> waiting = ConcurrentHashMap.newKeySet();
-    homes.onAsked =
-        host -> {
-          waiting.add(host + Thread.currentThread().getName());
-          answer.join();
-        };
-    try {
-      await(() -> waiting.contains(ONE + "copies"));
-      homes.setAlive(ONE, false);
-      await(() -> slot.state() == Slot.MOVING);
-      homes.setAlive(ONE, true);
-    } finally {
-      answer.complete(null);
-    }
-    await(() -> slot.state() == Slot.HAS_COPIES);
+  void aHomeThatWaitsForTheServiceStopsReadersWhenItsLeaseEnds() {
+    InodeId inode = homes.make(2);
+    RegionSlot slot = homes.host(ONE).lent().find(inode).slot();
+    // The thread that looks after copies waits for the answer to the fail-over of another file.
+    long orphan = homes.make(Layout.plain(TWO).withWanted(2)).value();
+    var failOvers =
+        homes.network.record(
+            call -> call.request().getOperation().getChangeLayout().getInode() == orphan);
+    Runnable answer = homes.network.hold(failOvers::contains);
+    homes.kill(TWO);
+    homes.cluster.eventually(() -> assertThat(failOvers).isNotEmpty());
+    assertThat(slot.state()).isEqualTo(Slot.HAS_COPIES);
+
+    Runnable heal = homes.cutFromService(ONE);
+    homes.cluster.eventually(() -> assertThat(homes.outsider.metadata().isAlive(ONE)).isFalse());
+    assertThat(slot.state()).isEqualTo(Slot.MOVING);
+
+    heal.run();
+    answer.run();
+    homes.cluster.eventually(() -> assertThat(slot.state()).isEqualTo(Slot.HAS_COPIES));
   }
 
-  private boolean isUnwritten(InodeId file) throws Exception {
-    HomeCall.Builder call = HomeCall.newBuilder().setInode(file.value()).setMaybeUnwritten(true);
+  private boolean isUnwritten(InodeId file) {
+    HomeCall.Builder call = about(file).setMaybeUnwritten(true);
     boolean unwritten =
-        homes.call(ONE, call.setStat(Ping.getDefaultInstance()).build()).hasUnwritten();
+        homes.call(ONE, call.setStat(Ping.getDefaultInstance())).getHome().hasUnwritten();
     call.setFindMissing(InodeList.newBuilder().addInodes(file.value()));
-    assertThat(homes.call(ONE, call.build()).getMissing().getInodesCount())
+    assertThat(homes.call(ONE, call).getHome().getMissing().getInodesCount())
         .isEqualTo(unwritten ? 0 : 1);
     assertThat(lostAt(ONE)).isEqualTo(unwritten ? 0 : 1);
     return unwritten;
   }
 
   @Test
-  void aFileWithoutARegionIsEmptyOnlyIfItsHomeHasLostNothingSince() throws Exception {
-    var created = homes.attributes(INODE);
-    assertThat(created.atHome()).isTrue();
+  void aFileWithoutARegionIsEmptyOnlyIfItsHomeHasLostNothingSince() {
+    InodeId inode = homes.declare(Layout.plain(ONE));
+    keepOpen(inode);
+
     homes.restart(ONE);
-    assertThat(isUnwritten(INODE)).isTrue();
+    assertThat(isUnwritten(inode)).isTrue();
     homes.restartWithoutMemory(ONE);
-    assertThat(isUnwritten(INODE)).isFalse();
+    assertThat(isUnwritten(inode)).isFalse();
     homes.restart(ONE);
-    assertThat(isUnwritten(INODE)).as("the loss is remembered").isFalse();
+    assertThat(isUnwritten(inode)).as("the loss is remembered").isFalse();
   }
 }

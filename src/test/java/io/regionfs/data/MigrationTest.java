@@ -1,8 +1,10 @@
 package io.regionfs.data;
 
-import static io.regionfs.data.MovingHomes.ONE;
-import static io.regionfs.data.MovingHomes.THREE;
-import static io.regionfs.data.MovingHomes.TWO;
+import static io.regionfs.data.SimulatedHomes.FOUR;
+import static io.regionfs.data.SimulatedHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.THREE;
+import static io.regionfs.data.SimulatedHomes.TWO;
+import static io.regionfs.data.SimulatedHomes.about;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -20,44 +22,35 @@ import io.regionfs.proto.HandOverStep;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
-import io.regionfs.testing.Polling;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** The steps of a move, one at a time, and what programs and hosts may do between them. */
 @SuppressWarnings("MustBeClosedChecker") // closed after each test
-@Timeout(120)
 class MigrationTest {
-  private static final InodeId INODE = new InodeId(1);
-  private static final NodeId FOUR = new NodeId(10);
   private static final byte[] DATA = RegionBytes.pattern(3_000_000, 1);
 
-  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-  private final MovingHomes homes = new MovingHomes(device, ONE, TWO, THREE, FOUR);
+  private final SimulatedHomes homes = new SimulatedHomes(4);
+  private InodeId inode = homes.declare(Layout.plain(ONE));
 
   MigrationTest() throws IOException {}
 
   @AfterEach
   void close() throws IOException {
     homes.close();
-    device.close();
   }
 
   private Layout layout() {
-    return homes.attributes(INODE).layout();
+    return homes.layout(inode);
   }
 
   private void write(NodeId writer, NodeId primary, long offset, byte[] data) {
     Regions regions = homes.regionsAt(writer);
     try (RegionBytes bytes = new RegionBytes(regions);
-        Region region = regions.open(INODE, primary, writer.equals(primary))) {
+        Region region = regions.open(inode, primary, writer.equals(primary))) {
       bytes.write(region, offset, data);
     }
   }
@@ -65,17 +58,13 @@ class MigrationTest {
   private byte[] readAt(NodeId primary, long offset, int length) {
     Regions regions = homes.regionsAt(primary);
     try (RegionBytes bytes = new RegionBytes(regions);
-        Region region = regions.open(INODE, primary, false)) {
+        Region region = regions.open(inode, primary, false)) {
       return bytes.read(region, offset, length);
     }
   }
 
-  private static HomeCall.Builder call() {
-    return HomeCall.newBuilder().setInode(INODE.value());
-  }
-
-  private Reply ask(HandOver.Builder step) throws Exception {
-    return homes.reply(ONE, call().setHandOver(step.setTo(TWO.value())).build());
+  private Reply ask(HandOver.Builder step) {
+    return homes.call(ONE, about(inode).setHandOver(step.setTo(TWO.value())));
   }
 
   private static HandOver.Builder step(HandOverStep step) {
@@ -83,7 +72,7 @@ class MigrationTest {
   }
 
   /** Leaves a plain file in the middle of a move from ONE to TWO. */
-  private void syncBackup() throws Exception {
+  private void syncBackup() {
     write(ONE, ONE, 0, DATA);
     for (boolean finished = false; !finished; ) {
       Reply reply = ask(step(HandOverStep.HAND_OVER_STEP_SYNC));
@@ -98,17 +87,17 @@ class MigrationTest {
   }
 
   @Test
-  void memoryThatIsReservedBeyondTheSizeStaysOverSeveralMoves() throws Exception {
-    try (Region region = homes.regionsAt(ONE).open(INODE, ONE, true)) {
+  void memoryThatIsReservedBeyondTheSizeStaysOverSeveralMoves() {
+    try (Region region = homes.regionsAt(ONE).open(inode, ONE, true)) {
       region.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, 0, 1 << 16);
     }
-    assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
-    assertThat(homes.move(INODE, TWO, THREE)).isEmpty();
-    assertThat(homes.regionsAt(THREE).stat(INODE, THREE).allocatedBytes()).isEqualTo(1 << 16);
+    assertThat(homes.move(inode, ONE, TWO)).isEmpty();
+    assertThat(homes.move(inode, TWO, THREE)).isEmpty();
+    assertThat(homes.regionsAt(THREE).stat(inode, THREE).allocatedBytes()).isEqualTo(1 << 16);
   }
 
   @Test
-  void aPlainFileIsWrittenInTheMiddleOfItsMove() throws Exception {
+  void aPlainFileIsWrittenInTheMiddleOfItsMove() {
     syncBackup();
     byte[] near = RegionBytes.pattern(100_000, 2);
     byte[] far = RegionBytes.pattern(100_000, 3);
@@ -116,36 +105,36 @@ class MigrationTest {
     write(THREE, ONE, DATA.length + 8, far);
     ChangeWord add =
         ChangeWord.newBuilder().setOffset(DATA.length).setAdd(true).setValue(7).build();
-    assertThat(homes.reply(ONE, call().setChangeWord(add).build()).getDetail()).isEmpty();
-    RegionStat before = homes.regionsAt(ONE).stat(INODE, ONE);
+    assertThat(homes.call(ONE, about(inode).setChangeWord(add)).getDetail()).isEmpty();
+    RegionStat before = homes.regionsAt(ONE).stat(inode, ONE);
 
-    assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+    assertThat(homes.move(inode, ONE, TWO)).isEmpty();
 
     assertPlainAt(TWO);
-    assertThat(homes.regionsAt(TWO).stat(INODE, TWO)).isEqualTo(before);
+    assertThat(homes.regionsAt(TWO).stat(inode, TWO)).isEqualTo(before);
     assertThat(readAt(TWO, 4096, near.length)).isEqualTo(near);
     assertThat(readAt(TWO, DATA.length, 1)).containsExactly(7);
     assertThat(readAt(TWO, DATA.length + 8, far.length)).isEqualTo(far);
-    assertThat(homes.keeper(ONE).heldCopyCount()).isZero();
+    assertThat(homes.replicator(ONE).heldCopyCount()).isZero();
   }
 
   @Test
-  void theFormerPrimaryNamesTheVersionThatReplacedIt() throws Exception {
+  void theFormerPrimaryNamesTheVersionThatReplacedIt() {
     write(ONE, ONE, 0, DATA);
-    assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
-    HomeCall stat = call().setStat(Ping.getDefaultInstance()).build();
-    Reply moved = homes.reply(ONE, stat);
+    assertThat(homes.move(inode, ONE, TWO)).isEmpty();
+    HomeCall.Builder stat = about(inode).setStat(Ping.getDefaultInstance());
+    Reply moved = homes.call(ONE, stat);
     assertThat(moved.getErrno()).isEqualTo(Errno.EIO.code());
     assertThat(moved.getNotPrimary().getVersion()).isEqualTo(layout().version());
-    assertThat(homes.reply(THREE, stat).getNotPrimary().getVersion())
+    assertThat(homes.call(THREE, stat).getNotPrimary().getVersion())
         .isEqualTo(NotPrimaryException.UNKNOWN);
   }
 
   @Test
-  void aPartIsLostIfItsPrimaryRefusesUnderTheSameLayout() throws Exception {
+  void aPartIsLostIfItsPrimaryRefusesUnderTheSameLayout() {
     write(ONE, ONE, 0, DATA);
-    try (Region region = homes.regionsAt(THREE).open(INODE, ONE, false)) {
-      assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+    try (Region region = homes.regionsAt(THREE).open(inode, ONE, false)) {
+      assertThat(homes.move(inode, ONE, TWO)).isEmpty();
       assertThat(region.stat().size()).isEqualTo(DATA.length);
       homes.restartWithoutMemory(TWO);
       assertThatThrownBy(region::stat)
@@ -155,14 +144,14 @@ class MigrationTest {
   }
 
   @Test
-  void aFirstWriterThatComesLateFollowsAnEmptyFile() throws Exception {
+  void aFirstWriterThatComesLateFollowsAnEmptyFile() {
     write(ONE, ONE, 0, new byte[0]);
-    assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+    assertThat(homes.move(inode, ONE, TWO)).isEmpty();
     for (NodeId writer : List.of(ONE, THREE)) {
       byte[] data = RegionBytes.pattern(100, writer.value());
       Regions regions = homes.regionsAt(writer);
       try (RegionBytes bytes = new RegionBytes(regions);
-          Region region = regions.open(INODE, Layout.plain(ONE), true)) {
+          Region region = regions.open(inode, Layout.plain(ONE), true)) {
         bytes.write(region, 0, data);
       }
       assertThat(readAt(TWO, 0, data.length)).isEqualTo(data);
@@ -170,16 +159,16 @@ class MigrationTest {
   }
 
   @Test
-  void aMoveGoesOnAfterThePrimaryHasStartedAgain() throws Exception {
+  void aMoveGoesOnAfterThePrimaryHasStartedAgain() {
     syncBackup();
     homes.restart(ONE);
-    assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+    assertThat(homes.move(inode, ONE, TWO)).isEmpty();
     assertPlainAt(TWO);
     assertThat(readAt(TWO, 0, DATA.length)).isEqualTo(DATA);
   }
 
   @Test
-  void aLateRequestPromotesNobody() throws Exception {
+  void aLateRequestPromotesNobody() {
     syncBackup();
     Reply late =
         ask(step(HandOverStep.HAND_OVER_STEP_PROMOTE).setLayoutVersion(layout().version() - 1));
@@ -190,68 +179,67 @@ class MigrationTest {
   }
 
   @Test
-  void aMoveBeginsAgainIfTheTargetHasLostItsBackup() throws Exception {
+  void aMoveBeginsAgainIfTheTargetHasLostItsBackup() {
     syncBackup();
     homes.restartWithoutMemory(TWO);
-    assertThat(homes.move(INODE, ONE, TWO)).isEmpty();
+    assertThat(homes.move(inode, ONE, TWO)).isEmpty();
     homes.restart(TWO);
     assertPlainAt(TWO);
     assertThat(readAt(TWO, 0, DATA.length)).isEqualTo(DATA);
   }
 
   @Test
-  void aPlainFileOutlivesItsHostOnceItsBackupIsInSync() throws Exception {
+  void aPlainFileOutlivesItsHostOnceItsBackupIsInSync() {
     syncBackup();
     homes.kill(ONE);
-    assertThat(homes.homeAfter(ONE, INODE)).isEqualTo(TWO);
+    assertThat(homes.homeAfter(ONE, inode)).isEqualTo(TWO);
     assertPlainAt(TWO);
     assertThat(readAt(TWO, 0, DATA.length)).isEqualTo(DATA);
   }
 
   @Test
-  void aHostWithoutRoomLeavesTheFileAsItWas() throws Exception {
+  void aHostWithoutRoomLeavesTheFileAsItWas() {
     write(ONE, ONE, 0, DATA);
-    try (Region full = homes.regionsAt(TWO).open(new InodeId(2), TWO, true)) {
-      full.allocate(FallocateMode.ALLOCATE, 0, 63 << 20);
-    }
-    assertThat(homes.move(INODE, ONE, TWO)).contains("no room");
+    homes.leaveFree(TWO, 1 << 20);
+    assertThat(homes.move(inode, ONE, TWO)).contains("no room");
     assertPlainAt(ONE);
     write(THREE, ONE, 0, DATA);
   }
 
   @Test
-  void anOldHostIsToldToUpgrade() throws Exception {
+  void anOldHostIsToldToUpgrade() {
     write(ONE, ONE, 0, DATA);
     Reply reply = ask(HandOver.newBuilder().setStepValue(1));
     assertThat(reply.getErrno()).isEqualTo(Errno.EOPNOTSUPP.code());
-    assertThat(reply.getDetail()).contains("host home" + TWO, "upgrade");
+    assertThat(reply.getDetail()).contains("host " + homes.host(TWO).name, "upgrade");
   }
 
   @Test
-  void eachPartHasItsOwnBackupAndFailsOverAlone() throws Exception {
-    homes.declare(INODE, Layout.striped(1 << 16, List.of(ONE, TWO)).withWanted(2));
+  void eachPartHasItsOwnBackupAndFailsOverAlone() {
+    inode = homes.declare(Layout.striped(1 << 16, List.of(ONE, TWO)).withWanted(2));
     byte[] stripe = RegionBytes.pattern(1 << 16, 4);
     write(ONE, ONE, 0, Arrays.copyOf(DATA, 1 << 16));
     write(TWO, TWO, 1 << 16, stripe);
-    try (Region first = homes.regionsAt(ONE).open(INODE, ONE, false)) {
+    try (Region first = homes.regionsAt(ONE).open(inode, ONE, false)) {
       first.truncate(2 << 16); // the first part has the size
     }
-    Parallel.run(
+    homes.inParallel(
         2,
         part -> {
           NodeId primary = layout().part(part).primary();
-          homes.regionsAt(primary).keepCopies(INODE, primary, 2);
+          homes.regionsAt(primary).keepCopies(inode, primary, 2);
         });
-    Polling.await(() -> !layout().parts().stream().anyMatch(ReplicaSet::lacksReplicas));
+    homes.cluster.eventually(
+        () -> assertThat(layout().parts()).noneMatch(ReplicaSet::lacksReplicas));
     Layout before = layout();
     assertThat(before.hosts()).containsExactlyInAnyOrder(ONE, TWO, THREE, FOUR);
-    assertThat(homes.move(INODE, TWO, before.part(0).inSync().get(0))).contains("other stripes");
+    assertThat(homes.move(inode, TWO, before.part(0).inSync().get(0))).contains("other stripes");
 
     homes.kill(TWO);
     NodeId next = before.part(1).inSync().get(0);
-    Polling.await(() -> layout().part(1).primary().equals(next));
+    homes.cluster.eventually(() -> assertThat(layout().part(1).primary()).isEqualTo(next));
     assertThat(layout().part(0)).isEqualTo(before.part(0));
     assertThat(readAt(next, 1 << 16, stripe.length)).isEqualTo(stripe);
-    assertThat(homes.regionsAt(next).stat(INODE, next).allocatedBytes()).isEqualTo(1 << 16);
+    assertThat(homes.regionsAt(next).stat(inode, next).allocatedBytes()).isEqualTo(1 << 16);
   }
 }

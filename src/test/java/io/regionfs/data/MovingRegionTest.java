@@ -1,96 +1,70 @@
 package io.regionfs.data;
 
+import static io.regionfs.data.SimulatedHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.testing.Polling;
+import io.regionfs.model.Layout;
+import io.regionfs.model.NodeId;
 import io.regionfs.testing.Rounds;
 import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A region that moves between two homes while both of them and a third host use it. */
 @SuppressWarnings("MustBeClosedChecker") // closed after each test
 class MovingRegionTest {
-  private static final InodeId INODE = new InodeId(1);
 
-  /** After this time there are pauses between moves. Without any, writers may wait for minutes. */
-  private static final long RELENTLESS_NANOS = TimeUnit.SECONDS.toNanos(Rounds.of(1, 5));
+  /** After so many moves there are pauses. Without any, writers may wait for minutes. */
+  private static final int RELENTLESS_MOVES = Rounds.of(20, 100);
 
-  abstract static class WhileItMoves extends SharedRegionContract {
-    private final DeviceUnderTest device;
-    private final Fabric fabric;
-    private final MovingHomes homes;
-    private final RemoteRegions third;
-    private final List<Regions> ways;
-    private final AtomicBoolean over = new AtomicBoolean();
-    private final AtomicInteger moves = new AtomicInteger();
-    private final Thread mover = new Thread(this::moveOnAndOn, "mover");
+  /** Moves the region to the other home. Returns why it did not move, or an empty text. */
+  private static String move(SimulatedHomes homes, InodeId inode) {
+    NodeId from = homes.layout(inode).home();
+    return homes.move(inode, from, from.equals(ONE) ? TWO : ONE);
+  }
 
-    WhileItMoves(DeviceUnderTest device) throws IOException {
-      this.device = device;
-      fabric = device.open();
-      homes = new MovingHomes(device);
-      third = homes.remote(fabric);
-      ways =
-          List.of(
-              homes.regionsAt(MovingHomes.ONE),
-              homes.regionsAt(MovingHomes.TWO),
-              homes.following(third));
-      ways.get(0).open(INODE, MovingHomes.ONE, true).close();
-      mover.start();
+  abstract static class WhileItMoves extends SimulatedRegionContract {
+    private final CompletableFuture<Integer> moves = homes.cluster.inBackground(this::moveOnAndOn);
+    private boolean over;
+
+    WhileItMoves(Atomics atomics) throws IOException {
+      super(atomics, 2, 1);
     }
 
-    private void moveOnAndOn() {
-      long start = System.nanoTime();
-      try {
-        while (!over.get()) {
-          if (System.nanoTime() - start > RELENTLESS_NANOS) {
-            Thread.sleep(ThreadLocalRandom.current().nextInt(20));
-          }
-          if (homes.move(INODE).isEmpty()) {
-            moves.incrementAndGet();
-          }
+    private int moveOnAndOn() {
+      int count = 0;
+      while (!over) {
+        if (count > RELENTLESS_MOVES) {
+          homes.pause(Duration.ofMillis(100));
         }
-      } catch (Exception e) {
-        throw new AssertionError(e);
+        count += move(homes, inode).isEmpty() ? 1 : 0;
       }
-    }
-
-    @Override
-    List<Regions> ways() {
-      return ways;
-    }
-
-    @Override
-    Region open(int way) {
-      return ways.get(way).open(INODE, homes.attributes(INODE).home(), false);
+      return count;
     }
 
     /** If the connection breaks during an addition, the program is told that nobody knows. */
     @Test
-    void wordsAreChangedOnce() throws Exception {
+    void wordsAreChangedOnce() {
       try (Region region = open(0)) {
         region.truncate(4096);
       }
       AtomicInteger done = new AtomicInteger();
       AtomicInteger unknown = new AtomicInteger();
-      try (RemoteMemory memory = third.openMemory(INODE, homes.attributes(INODE).layout())) {
-        Parallel.run(4, index -> add(memory, done, unknown));
+      try (RemoteMemory memory = homes.outsider.remote().openMemory(inode, homes.layout(inode))) {
+        homes.inParallel(4, index -> add(memory, done, unknown));
         MemoryBatch batch = memory.take();
         batch.readWord(8);
         memory.execute(batch);
@@ -117,55 +91,49 @@ class MovingRegionTest {
     }
 
     @AfterEach
-    void close() throws Exception {
-      over.set(true);
-      mover.join();
-      assertThat(moves).hasPositiveValue();
-      third.close();
-      homes.close();
-      assertThat(fabric.registrations()).isZero();
-      fabric.close();
-      device.close();
+    void itHasMoved() {
+      over = true;
+      assertThat(homes.cluster.join(moves)).isPositive();
     }
   }
 
   @Nested
   class WithGlobalAtomics extends WhileItMoves {
     WithGlobalAtomics() throws IOException {
-      super(new SeatedDevice(Atomics.GLOBAL));
+      super(Atomics.GLOBAL);
     }
   }
 
   @Nested
   class WithAtomicsOfTheDevice extends WhileItMoves {
     WithAtomicsOfTheDevice() throws IOException {
-      super(new SeatedDevice(Atomics.DEVICE));
+      super(Atomics.DEVICE);
     }
   }
 
   @Nested
   class WithoutAtomics extends WhileItMoves {
     WithoutAtomics() throws IOException {
-      super(new SeatedDevice(Atomics.NONE));
+      super(Atomics.NONE);
     }
   }
 
   @Test
-  void smallHolesTakeNoMemoryAfterAMove() throws Exception {
+  void smallHolesTakeNoMemoryAfterAMove() throws IOException {
     byte[] data = RegionBytes.pattern(100, 1);
     byte[] whole = new byte[1 << 20];
-    try (DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-        MovingHomes homes = new MovingHomes(device)) {
-      Regions one = homes.regionsAt(MovingHomes.ONE);
+    try (SimulatedHomes homes = new SimulatedHomes(2)) {
+      InodeId inode = homes.declare(Layout.plain(ONE));
+      Regions one = homes.regionsAt(ONE);
       try (RegionBytes bytes = new RegionBytes(one);
-          Region region = one.open(INODE, MovingHomes.ONE, true)) {
+          Region region = one.open(inode, ONE, true)) {
         region.truncate(whole.length);
         for (int start : new int[] {70_000, 200_000, 800_000}) {
           bytes.write(region, start, data);
           System.arraycopy(data, 0, whole, start, data.length);
         }
         long allocated = region.stat().allocatedBytes();
-        assertThat(homes.move(INODE)).isEmpty();
+        assertThat(move(homes, inode)).isEmpty();
         assertThat(region.stat().allocatedBytes()).isEqualTo(allocated);
         assertThat(bytes.read(region, 0, whole.length)).isEqualTo(whole);
       }
@@ -173,25 +141,25 @@ class MovingRegionTest {
   }
 
   @Test
-  void aLargeFileArrivesWithItsHoles() throws Exception {
+  void aLargeFileArrivesWithItsHoles() throws IOException {
     int mib = 1 << 20;
     int[] starts = {0, 7 * mib, 30 * mib, 38 * mib + 5000};
-    try (DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-        MovingHomes homes = new MovingHomes(device)) {
-      Regions one = homes.regionsAt(MovingHomes.ONE);
-      Regions two = homes.regionsAt(MovingHomes.TWO);
+    try (SimulatedHomes homes = new SimulatedHomes(2)) {
+      InodeId inode = homes.declare(Layout.plain(ONE));
+      Regions one = homes.regionsAt(ONE);
+      Regions two = homes.regionsAt(TWO);
       byte[] data = RegionBytes.pattern(7 * mib + 5, 1);
       long allocated;
       try (RegionBytes bytes = new RegionBytes(one);
-          Region region = one.open(INODE, MovingHomes.ONE, true)) {
+          Region region = one.open(inode, ONE, true)) {
         for (int start : starts) {
           bytes.write(region, start, data);
         }
         allocated = region.stat().allocatedBytes();
       }
-      assertThat(homes.move(INODE)).isEmpty();
+      assertThat(move(homes, inode)).isEmpty();
       try (RegionBytes bytes = new RegionBytes(two);
-          Region region = two.open(INODE, MovingHomes.TWO, false)) {
+          Region region = two.open(inode, TWO, false)) {
         assertThat(region.stat().size()).isEqualTo(starts[3] + data.length);
         assertThat(region.stat().allocatedBytes()).isEqualTo(allocated);
         for (int start : starts) {
@@ -204,79 +172,46 @@ class MovingRegionTest {
     }
   }
 
-  /** The old home ends at the moment when it tells the metadata service. */
-  @Nested
-  class WhenTheOldHomeIsKilled {
-    private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-
-    private void killed(boolean told) throws Exception {
-      fails(Errno.EINTR, told);
-    }
-
-    /**
-     * @param failure EINTR: the old home ends and starts again; ETIMEDOUT: it asks the service
-     *     again
-     */
-    private void fails(Errno failure, boolean told) throws Exception {
-      try (MovingHomes homes = new MovingHomes(device)) {
-        byte[] data = RegionBytes.pattern(3_000_000, 1);
-        Regions one = homes.regionsAt(MovingHomes.ONE);
-        try (RegionBytes bytes = new RegionBytes(one);
-            Region region = one.open(INODE, MovingHomes.ONE, true)) {
-          bytes.write(region, 0, data);
-        }
-        homes.failNext(new FsException(failure, "as a test asked"), told);
-        CompletableFuture<String> outcome = new CompletableFuture<>();
-        Thread mover =
-            new Thread(
-                () -> {
-                  try {
-                    outcome.complete(homes.move(INODE));
-                  } catch (Exception e) {
-                    outcome.completeExceptionally(e);
-                  }
-                });
-        mover.start();
-        Polling.await(() -> homes.hasFailed());
-        if (failure == Errno.EINTR) {
-          homes.restart(MovingHomes.ONE);
-        }
-        boolean moved = outcome.get(1, TimeUnit.MINUTES).isEmpty();
-        assertThat(homes.attributes(INODE).home())
-            .isEqualTo(moved ? MovingHomes.TWO : MovingHomes.ONE);
-        assertThat(moved || !told).isTrue();
-        for (var node : List.of(MovingHomes.ONE, MovingHomes.TWO)) {
-          Regions regions = homes.regionsAt(node);
-          try (RegionBytes bytes = new RegionBytes(regions);
-              Region region = regions.open(INODE, MovingHomes.ONE, false)) {
-            assertThat(region.stat().size()).isEqualTo(data.length);
-            assertThat(bytes.read(region, 0, data.length)).isEqualTo(data);
-          }
-        }
-        assertThat(homes.move(INODE)).isEmpty();
-        assertThat(homes.move(INODE)).isEmpty();
+  /**
+   * The old home gets no answer when it tells the metadata service. It asks again, or it is killed
+   * and starts again.
+   *
+   * @param told whether the service has carried out the request
+   */
+  @ParameterizedTest
+  @CsvSource({"true, true", "true, false", "false, true", "false, false"})
+  void theFileIsWhereTheServiceSays(boolean killed, boolean told) throws IOException {
+    try (SimulatedHomes homes = new SimulatedHomes(2)) {
+      InodeId inode = homes.declare(Layout.plain(ONE));
+      byte[] data = RegionBytes.pattern(3_000_000, 1);
+      Regions one = homes.regionsAt(ONE);
+      try (RegionBytes bytes = new RegionBytes(one);
+          Region region = one.open(inode, ONE, true)) {
+        bytes.write(region, 0, data);
       }
-    }
-
-    @Test
-    void theFileIsAtItsNewHomeIfTheServiceHasHeardOfIt() throws Exception {
-      killed(true);
-    }
-
-    @Test
-    void otherwiseItIsWhereItWas() throws Exception {
-      killed(false);
-    }
-
-    @Test
-    void aServiceThatDoesNotAnswerIsAskedAgain() throws Exception {
-      fails(Errno.ETIMEDOUT, true);
-      fails(Errno.ETIMEDOUT, false);
-    }
-
-    @AfterEach
-    void close() {
-      device.close();
+      var failure = homes.failPromotion(Errno.ETIMEDOUT, told);
+      var outcome = homes.cluster.inBackground(() -> move(homes, inode));
+      homes.cluster.await(failure::isDone, () -> "the service is not told");
+      if (killed) {
+        homes.host(ONE).kill();
+        if (told) {
+          assertThat(homes.homeAfter(ONE, inode)).isEqualTo(TWO);
+        }
+        homes.start(ONE);
+      }
+      boolean moved = homes.cluster.join(outcome).isEmpty();
+      assertThat(homes.layout(inode).home()).isEqualTo(moved ? TWO : ONE);
+      assertThat(moved || !told).isTrue();
+      for (var node : List.of(ONE, TWO)) {
+        Regions regions = homes.regionsAt(node);
+        try (RegionBytes bytes = new RegionBytes(regions);
+            Region region = regions.open(inode, ONE, false)) {
+          assertThat(region.stat().size()).isEqualTo(data.length);
+          assertThat(bytes.read(region, 0, data.length)).isEqualTo(data);
+        }
+      }
+      assertThat(move(homes, inode)).isEmpty();
+      assertThat(move(homes, inode)).isEmpty();
     }
   }
 }

@@ -1,5 +1,8 @@
 package io.regionfs.data;
 
+import static io.regionfs.data.SimulatedHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.THREE;
+import static io.regionfs.data.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,44 +12,38 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.testing.Rounds;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** A file whose bytes are on three hosts. */
 @SuppressWarnings("MustBeClosedChecker") // closed after each test
 class MultipartRegionTest {
-  private static final InodeId INODE = new InodeId(1);
   private static final int STRIPE = 64 << 10;
-  private static final Layout STRIPES =
-      Layout.striped(STRIPE, List.of(MovingHomes.ONE, MovingHomes.TWO, MovingHomes.THREE));
+  private static final Layout STRIPES = Layout.striped(STRIPE, List.of(ONE, TWO, THREE));
 
-  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-  private final MovingHomes homes =
-      new MovingHomes(device, MovingHomes.ONE, MovingHomes.TWO, MovingHomes.THREE);
-  private final Fabric fabric = device.open();
-  private final RemoteRegions fourth = homes.remote(fabric);
-  private final Regions one = homes.regionsAt(MovingHomes.ONE);
+  private final SimulatedHomes homes = new SimulatedHomes(3);
+  private final InodeId inode = homes.declare(STRIPES);
+  private final Regions one = homes.regionsAt(ONE);
   private final DyingWriter dying = new DyingWriter();
-  private final Regions other = homes.following(dying.wrap(Regions.class, fourth));
+  private final Regions other =
+      new ClusterRegions(
+          homes.outsider.transports().environment(),
+          dying.wrap(Regions.class, homes.outsider.remote()),
+          homes.outsider.metadata());
   private final RegionBytes ones = new RegionBytes(one);
   private final RegionBytes others = new RegionBytes(other);
-  private final Region atOne = one.open(INODE, STRIPES, true);
-  private final Region elsewhere = other.open(INODE, STRIPES, false);
+  private final Region atOne = one.open(inode, homes.layout(inode), true);
+  private final Region elsewhere = other.open(inode, homes.layout(inode), false);
 
-  MultipartRegionTest() throws IOException {
-    homes.declare(INODE, STRIPES);
-  }
+  MultipartRegionTest() throws IOException {}
 
   @AfterEach
   void close() throws IOException {
@@ -54,17 +51,13 @@ class MultipartRegionTest {
     elsewhere.close();
     ones.close();
     others.close();
-    fourth.close();
     homes.close();
-    fabric.close();
-    device.close();
   }
 
   /** The region has to behave as an array, whoever changes it. */
   @Test
   void behavesAsOneRegion() {
-    long seed = System.nanoTime();
-    System.out.println("behavesAsOneRegion: seed " + seed);
+    long seed = SimulatedCluster.SEED;
     Random random = new Random(seed);
     byte[] model = new byte[0];
     for (int step = 0; step < Rounds.of(150, 1_500); step++) {
@@ -120,7 +113,7 @@ class MultipartRegionTest {
     others.write(elsewhere, 0, RegionBytes.pattern(30 * STRIPE, 1));
     assertThat(elsewhere.finalStat().allocatedBytes()).isEqualTo(30L * STRIPE);
     for (var host : STRIPES.hosts()) {
-      assertThat(one.stat(INODE, host).allocatedBytes()).isEqualTo(10L * STRIPE);
+      assertThat(one.stat(inode, host).allocatedBytes()).isEqualTo(10L * STRIPE);
     }
   }
 
@@ -160,27 +153,28 @@ class MultipartRegionTest {
   @Test
   void aReaderAtTheEndSeesOnlyWhatWasAppended() {
     byte[] line = RegionBytes.pattern(1000, 1);
-    CompletableFuture<Void> writer =
-        CompletableFuture.runAsync(
+    var writer =
+        homes.cluster.runInBackground(
             () -> {
               for (int i = 0; i < 600; i++) {
                 long unused = ones.append(atOne, line);
+                homes.pause(Duration.ofMillis(1));
               }
             });
-    for (long at = 0; at < 600L * line.length && !writer.isCompletedExceptionally(); ) {
+    for (long at = 0; at < 600L * line.length; ) {
       byte[] read = others.read(elsewhere, at, 8192);
       assertThat(read).doesNotContain((byte) 0);
       at += read.length;
     }
-    writer.join();
+    homes.cluster.join(writer);
   }
 
   @Test
   void writersThatExtendTheFileAtOnceLoseNothing() {
     byte[] data = RegionBytes.pattern(40 * 50_000, 1);
-    CompletableFuture<Void> even = CompletableFuture.runAsync(() -> strided(ones, atOne, data, 0));
+    var even = homes.cluster.runInBackground(() -> strided(ones, atOne, data, 0));
     strided(others, elsewhere, data, 50_000);
-    even.join();
+    homes.cluster.join(even);
 
     assertThat(ones.read(atOne, 0, 8 << 20)).isEqualTo(data);
   }
@@ -260,20 +254,12 @@ class MultipartRegionTest {
         .isEqualTo(-1);
   }
 
-  /** Takes all memory of a host but two stripes. */
-  private void fillUp(NodeId host) {
-    try (Region ballast = fourth.open(new InodeId(2), host, true)) {
-      long free = MovingHomes.MEMORY_BYTES - fourth.stat(INODE, host).allocatedBytes();
-      ballast.allocate(FallocateMode.ALLOCATE, 0, free - 2 * STRIPE);
-    }
-  }
-
   @Test
   void whatFailsAtAFullHostLeavesNothing() {
     byte[] before = Arrays.copyOf(RegionBytes.pattern(STRIPE, 1), 12 * STRIPE);
     ones.write(atOne, 0, Arrays.copyOf(before, STRIPE));
     atOne.truncate(before.length);
-    fillUp(MovingHomes.TWO);
+    homes.leaveFree(TWO, 2 * STRIPE);
     byte[] data = RegionBytes.pattern(10 * STRIPE, 2);
 
     for (Runnable change :
@@ -309,7 +295,7 @@ class MultipartRegionTest {
   void whatFailsAtALostHostChangesNothing() {
     byte[] before = RegionBytes.pattern(4 * STRIPE, 1);
     ones.write(atOne, 0, before);
-    homes.kill(MovingHomes.THREE);
+    homes.kill(THREE);
 
     assertThatThrownBy(() -> ones.append(atOne, before)).hasMessageContaining("EIO");
     assertThatThrownBy(() -> atOne.truncate(10)).hasMessageContaining("EIO");

@@ -3,9 +3,12 @@ package io.regionfs.data;
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.Seal;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.local.LocalTransport;
@@ -22,6 +25,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -136,6 +140,30 @@ public final class RemoteHost implements AutoCloseable {
         SystemEnvironment.ofProcess(), metadata(), fabric, transport, remoteOptions);
   }
 
+  /** A file that is being written, so that only its home knows its size. */
+  private Attributes file(InodeId inode) {
+    Instant time = Instant.EPOCH;
+    return new Attributes(
+        inode,
+        FileType.FILE,
+        0644,
+        0,
+        0,
+        1,
+        0,
+        0,
+        time,
+        time,
+        time,
+        time,
+        true,
+        false,
+        0,
+        Layout.plain(id),
+        Seal.NONE,
+        inode.value());
+  }
+
   private Metadata metadata() {
     return (Metadata)
         Proxy.newProxyInstance(
@@ -143,7 +171,7 @@ public final class RemoteHost implements AutoCloseable {
             new Class<?>[] {Metadata.class},
             (proxy, method, arguments) -> {
               if (method.getName().equals("attributes")) {
-                return MovingHomes.file((InodeId) arguments[0], Layout.plain(id));
+                return file((InodeId) arguments[0]);
               }
               if (method.getName().equals("distrustRecentNodes")) {
                 return null;

@@ -1,6 +1,6 @@
 package io.regionfs.data;
 
-import static io.regionfs.data.MovingHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.ONE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,60 +9,47 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A replicated file for which none of six hosts has room. */
-@Timeout(120)
 @SuppressWarnings("MustBeClosedChecker") // closed after each test
 class ReplicatedFurtherPartTest {
-  private static final InodeId INODE = new InodeId(1);
   private static final int MIB = 1 << 20;
   private static final List<NodeId> HOSTS =
       IntStream.range(0, 6).mapToObj(i -> new NodeId(ONE.value() + i)).toList();
 
-  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-  private final MovingHomes homes = new MovingHomes(device, HOSTS.toArray(NodeId[]::new));
-  private final Fabric fabric = device.open();
-  private final RemoteRegions remote = homes.remote(fabric);
-  private final RegionBytes bytes = new RegionBytes(remote);
+  private final SimulatedHomes homes = new SimulatedHomes(HOSTS.size());
+  private final RegionBytes bytes = new RegionBytes(homes.outsider.remote());
+  private final InodeId inode = homes.make(1);
 
   ReplicatedFurtherPartTest() throws IOException {}
 
   @AfterEach
   void close() throws IOException {
     bytes.close();
-    remote.close();
     homes.close();
-    fabric.close();
-    device.close();
   }
 
   private Layout layout() {
-    return homes.attributes(INODE).layout();
+    return homes.layout(inode);
   }
 
   /** Leaves 10 MiB at each host, and less at the file's last backup. */
   private void makeFile(int wanted, int lessMib) {
-    homes.make(INODE, wanted);
+    homes.want(inode, wanted);
+    homes.regionsAt(ONE).keepCopies(inode, ONE, wanted);
     NodeId tight = layout().part(0).inSync().get(wanted - 2);
     for (NodeId host : HOSTS) {
-      long free = (host.equals(tight) ? 10L - lessMib : 10L) * MIB;
-      try (Region ballast = remote.open(new InodeId(100 + host.value()), host, true)) {
-        ballast.allocate(FallocateMode.ALLOCATE, 0, MovingHomes.MEMORY_BYTES - free);
-      }
+      homes.leaveFree(host, (host.equals(tight) ? 10L - lessMib : 10L) * MIB);
     }
+    homes.awaitFigures();
   }
 
   private static byte[] block(int number) {
@@ -78,8 +65,8 @@ class ReplicatedFurtherPartTest {
     makeFile(wanted, lessMib);
     NodeId idle =
         HOSTS.stream().filter(host -> layout().partOf(host) < 0).findFirst().orElseThrow();
-    Regions regions = how.equals("lease") ? homes.regionsAt(idle) : homes.following(remote);
-    try (Region file = regions.open(INODE, layout(), false);
+    Regions regions = how.equals("lease") ? homes.regionsAt(idle) : homes.outsider.regions();
+    try (Region file = regions.open(inode, layout(), false);
         RegionBytes writer = new RegionBytes(regions)) {
       if (how.equals("fallocate")) {
         file.allocate(FallocateMode.ALLOCATE, 0, 14L * MIB);
@@ -97,7 +84,7 @@ class ReplicatedFurtherPartTest {
     assertThat(layout().parts()).hasSize(2);
 
     layout().primaries().forEach(homes::kill);
-    try (Region file = homes.following(remote).open(INODE, layout(), false)) {
+    try (Region file = homes.outsider.regions().open(inode, layout(), false)) {
       for (int i = 0; i < 14; i++) {
         assertThat(Arrays.mismatch(bytes.read(file, (long) i * MIB, MIB), block(i))).isEqualTo(-1);
       }
@@ -109,7 +96,7 @@ class ReplicatedFurtherPartTest {
     makeFile(2, 0);
     List<NodeId> idle = HOSTS.stream().filter(host -> layout().partOf(host) < 0).toList();
     idle.subList(1, idle.size()).forEach(homes::kill);
-    try (Region file = homes.following(remote).open(INODE, layout(), false)) {
+    try (Region file = homes.outsider.regions().open(inode, layout(), false)) {
       bytes.write(file, 0, block(0));
       assertThatThrownBy(() -> file.allocate(FallocateMode.ALLOCATE, 0, 12L * MIB))
           .hasMessageContaining("ENOSPC");

@@ -1,22 +1,13 @@
 package io.regionfs.data;
 
-import static io.regionfs.data.MovingHomes.ONE;
-import static io.regionfs.data.MovingHomes.THREE;
-import static io.regionfs.data.MovingHomes.TWO;
+import static io.regionfs.data.SimulatedHomes.ONE;
+import static io.regionfs.data.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
-import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
-import io.regionfs.proto.CopiesChecked;
-import io.regionfs.proto.HomeCall;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceUnderTest;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
@@ -24,58 +15,39 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** A file of two stripes, each with a backup. */
-@Timeout(120)
 @SuppressWarnings("MustBeClosedChecker") // closed after each test
 class ReplicatedStripesTest {
-  private static final InodeId INODE = new InodeId(1);
   private static final int STRIPE = 64 << 10;
   private static final Layout STRIPES = Layout.striped(STRIPE, List.of(ONE, TWO)).withWanted(2);
 
-  private final DeviceUnderTest device = new SeatedDevice(Atomics.GLOBAL);
-  private final MovingHomes homes = new MovingHomes(device, ONE, TWO, THREE, new NodeId(10));
-  private final Fabric fabric = device.open();
-  private final RemoteRegions fifth = homes.remote(fabric);
-  private final Regions other = homes.following(fifth);
+  private final SimulatedHomes homes = new SimulatedHomes(4);
+  private final RemoteRegions fifth = homes.outsider.remote();
+  private final ClusterRegions other = homes.outsider.regions();
   private final RegionBytes bytes = new RegionBytes(other);
-  private final Region file;
+  private final InodeId inode = homes.make(STRIPES);
+  private final Region file = other.open(inode, layout(), false);
 
-  ReplicatedStripesTest() throws IOException {
-    homes.declare(INODE, STRIPES);
-    file = other.open(INODE, STRIPES, true);
-    other.keepCopies(INODE, STRIPES, 2);
-  }
+  ReplicatedStripesTest() throws IOException {}
 
   @AfterEach
   void close() throws IOException {
     file.close();
     bytes.close();
-    fifth.close();
     homes.close();
-    fabric.close();
-    device.close();
   }
 
   private Layout layout() {
-    return homes.attributes(INODE).layout();
-  }
-
-  private void assertBackupsAreEqual() throws Exception {
-    HomeCall call = HomeCall.newBuilder().setInode(INODE.value()).setCheckCopies(0).build();
-    for (NodeId primary : layout().primaries()) {
-      assertThat(homes.call(primary, call).getCopiesChecked())
-          .isEqualTo(CopiesChecked.newBuilder().setComplete(1).build());
-    }
+    return homes.layout(inode);
   }
 
   @Test
-  void outlivesThePrimariesOfBothParts() throws Exception {
+  void outlivesThePrimariesOfBothParts() {
     byte[] data = RegionBytes.pattern(40 * STRIPE, 1);
     Regions one = homes.regionsAt(ONE);
     try (RegionBytes ones = new RegionBytes(one);
-        Region atOne = one.open(INODE, STRIPES, false)) {
+        Region atOne = one.open(inode, STRIPES, false)) {
       ones.write(atOne, 0, RegionBytes.pattern(3 * STRIPE, 2));
       atOne.truncate(0);
       bytes.write(file, 100, Arrays.copyOfRange(data, 100, 5 * STRIPE + 1));
@@ -86,7 +58,7 @@ class ReplicatedStripesTest {
             atOne, (long) at * STRIPE, Arrays.copyOfRange(data, at * STRIPE, (at + 2) * STRIPE));
       }
     }
-    assertBackupsAreEqual();
+    homes.assertCopiesAreEqualNow(inode);
 
     homes.kill(ONE);
     homes.kill(TWO);
@@ -97,27 +69,22 @@ class ReplicatedStripesTest {
   @Test
   void aWriteBeyondTheEndThatFindsNoMemoryLeavesTheSize() {
     bytes.write(file, 0, new byte[10]);
-    for (NodeId host : layout().hosts()) {
-      try (Region ballast = fifth.open(new InodeId(100 + host.value()), host, true)) {
-        ballast.allocate(
-            FallocateMode.ALLOCATE, 0, MovingHomes.MEMORY_BYTES - homes.usedBytes(host));
-      }
-    }
+    layout().hosts().forEach(host -> homes.leaveFree(host, 0));
     assertThatThrownBy(() -> bytes.write(file, 2L * STRIPE, new byte[10]))
         .hasMessageContaining("ENOSPC");
     assertThat(file.stat().size()).isEqualTo(10);
   }
 
   @Test
-  void anAppendIsMadeOnceAlsoAtTheNextPrimary() throws Exception {
+  void anAppendIsMadeOnceAlsoAtTheNextPrimary() {
     byte[] data = RegionBytes.pattern(3 * STRIPE + 5, 1);
-    try (Region parts = ((ClusterRegions) other).openParts(INODE, layout(), null)) {
+    try (Region parts = other.openParts(inode, layout(), null)) {
       assertThat(bytes.append(parts, data, 42)).isZero();
     }
     homes.kill(ONE);
     assertThat(bytes.append(file, new byte[] {1})).isEqualTo(data.length);
 
-    try (Region parts = ((ClusterRegions) other).openParts(INODE, layout(), null)) {
+    try (Region parts = other.openParts(inode, layout(), null)) {
       assertThat(bytes.append(parts, data, 42)).isZero();
     }
 
@@ -128,11 +95,11 @@ class ReplicatedStripesTest {
   }
 
   @Test
-  void appendsGoOnWhileTheFirstPartChangesItsPrimary() throws Exception {
+  void appendsGoOnWhileTheFirstPartChangesItsPrimary() {
     byte[] line = RegionBytes.pattern(STRIPE + 1000, 1);
     AtomicBoolean moving = new AtomicBoolean(true);
     CompletableFuture<Integer> lines =
-        CompletableFuture.supplyAsync(
+        homes.cluster.inBackground(
             () -> {
               int count = 0;
               for (; moving.get() && count < 100; count++) {
@@ -142,30 +109,29 @@ class ReplicatedStripesTest {
             });
     for (int i = 0; i < 4; i++) {
       ReplicaSet first = layout().part(0);
-      assertThat(homes.move(INODE, first.primary(), first.inSync().get(0))).isEmpty();
+      assertThat(homes.move(inode, first.primary(), first.inSync().get(0))).isEmpty();
     }
     moving.set(false);
 
-    for (int i = lines.join() - 1; i >= 0; i--) {
+    for (int i = homes.cluster.join(lines) - 1; i >= 0; i--) {
       assertThat(Arrays.mismatch(bytes.read(file, (long) i * line.length, line.length), line))
           .isEqualTo(-1);
     }
-    assertThat(file.stat().size()).isEqualTo((long) lines.join() * line.length);
+    assertThat(file.stat().size()).isEqualTo((long) homes.cluster.join(lines) * line.length);
   }
 
   @Test
-  void checkSkipsHoles() throws Exception {
+  void checkSkipsHoles() {
     bytes.write(file, 1L << 40, RegionBytes.pattern(2 * STRIPE, 1));
 
-    assertBackupsAreEqual();
+    homes.assertCopiesAreEqualNow(inode);
   }
 
   @Test
-  void aProgramWritesWordsButChangesNoneAtomically() throws Exception {
-    InodeId plain = new InodeId(2);
-    homes.make(plain, 2);
-    for (InodeId inode : List.of(INODE, plain)) {
-      try (RemoteMemory memory = fifth.openMemory(inode, homes.attributes(inode).layout())) {
+  void aProgramWritesWordsButChangesNoneAtomically() {
+    InodeId plain = homes.make(2);
+    for (InodeId each : List.of(inode, plain)) {
+      try (RemoteMemory memory = fifth.openMemory(each, homes.layout(each))) {
         memory.truncate(2 * STRIPE);
         Words.put(memory, 0, 1);
         Words.put(memory, STRIPE, 2);
@@ -176,7 +142,7 @@ class ReplicatedStripesTest {
         assertThatThrownBy(() -> Words.put(memory, 2 * STRIPE, 1)).hasMessageContaining("ENXIO");
       }
     }
-    assertBackupsAreEqual();
+    homes.assertCopiesAreEqualNow(inode);
     homes.assertCopiesAreEqual(plain);
   }
 }

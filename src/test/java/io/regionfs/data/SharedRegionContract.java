@@ -7,6 +7,7 @@ import io.regionfs.testing.Rounds;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntConsumer;
 import org.junit.jupiter.api.Test;
 
 /** What holds for one region that several hosts change at once. */
@@ -22,15 +23,27 @@ abstract class SharedRegionContract {
   /** Opens the region. */
   abstract Region open(int way);
 
+  void inParallel(int threads, IntConsumer work) throws Exception {
+    Parallel.run(threads, work::accept);
+  }
+
+  /** A thread calls it before each change. */
+  void letOthersRun() {}
+
+  long seed() {
+    return System.nanoTime();
+  }
+
   @Test
   void noGrowthIsLost() throws Exception {
     AtomicInteger next = new AtomicInteger();
-    Parallel.run(
+    inParallel(
         THREADS,
         index -> {
           try (RegionBytes own = new RegionBytes(ways().get(index % ways().size()));
               Region region = open(index % ways().size())) {
             for (int n = next.getAndIncrement(); n < BLOCKS; n = next.getAndIncrement()) {
+              letOthersRun();
               long offset = (long) n * BLOCK;
               own.write(region, offset, RegionBytes.pattern(BLOCK, n));
               assertThat(region.stat().size()).isGreaterThanOrEqualTo(offset + BLOCK);
@@ -54,12 +67,13 @@ abstract class SharedRegionContract {
   void noAppendIsLostBesideOtherGrowth() throws Exception {
     int appends = Rounds.of(30, 60);
     AtomicInteger written = new AtomicInteger();
-    Parallel.run(
+    inParallel(
         THREADS,
         index -> {
           try (RegionBytes own = new RegionBytes(ways().get(index % ways().size()));
               Region region = open(index % ways().size())) {
             for (int i = 0; i < appends; i++) {
+              letOthersRun();
               byte[] record = RegionBytes.pattern(i % 10 == 0 ? 20_000 : BLOCK, i);
               long offset = own.append(region, record);
               assertThat(own.read(region, offset, record.length)).isEqualTo(record);
@@ -76,17 +90,18 @@ abstract class SharedRegionContract {
 
   @Test
   void noGrowthIsLostBetweenTruncations() throws Exception {
-    long seed = System.nanoTime();
+    long seed = seed();
     System.out.println("noGrowthIsLostBetweenTruncations: seed " + seed);
     AtomicInteger begun = new AtomicInteger();
     AtomicInteger ended = new AtomicInteger();
-    Parallel.run(
+    inParallel(
         THREADS,
         index -> {
           Random random = new Random(seed + index);
           try (RegionBytes own = new RegionBytes(ways().get(index % ways().size()));
               Region region = open(index % ways().size())) {
             for (int i = 0; i < Rounds.of(50, 150); i++) {
+              letOthersRun();
               int before = begun.get();
               boolean quiet = ended.get() == before;
               long offset = random.nextInt(SPAN);

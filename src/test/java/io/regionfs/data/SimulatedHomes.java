@@ -8,6 +8,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.NewInode;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
@@ -20,31 +21,30 @@ import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.TakeOver;
+import io.regionfs.replication.Replicator;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
-import io.regionfs.threads.Environment;
+import io.regionfs.verbs.Fabric;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
+import java.util.function.IntConsumer;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 
-/**
- * The steps of tests that use the regions of a {@link SimulatedCluster}, below its filesystems.
- * {@code -Dregionfs.seed=N} gives them other delays.
- */
+/** The steps of tests that use the regions of a {@link SimulatedCluster}, below its filesystems. */
 @SuppressWarnings("MustBeClosedChecker") // the cluster closes all
 final class SimulatedHomes implements AutoCloseable {
-  static final long SEED = Long.getLong("regionfs.seed", 1);
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
+
   static final long MEMORY_BYTES = 64 << 20;
   static final NodeId ONE = new NodeId(1);
   static final NodeId TWO = new NodeId(2);
   static final NodeId THREE = new NodeId(3);
+  static final NodeId FOUR = new NodeId(4);
 
   /**
    * A program that lends no memory. Its {@code regions} follow layouts, {@code remote} does not.
@@ -61,20 +61,28 @@ final class SimulatedHomes implements AutoCloseable {
 
   private int files;
 
-  SimulatedHomes(int hosts, long seed) throws IOException {
-    cluster = new SimulatedCluster(seed);
+  SimulatedHomes(int hosts) throws IOException {
+    this(hosts, new SimulatedCluster(SimulatedCluster.SEED));
+  }
+
+  SimulatedHomes(int hosts, SimulatedCluster cluster) {
+    this.cluster = cluster;
     network = cluster.network;
     cluster.addAll(hosts, MEMORY_BYTES, "dirsync");
     awaitFigures();
-    outsider = addOutsider();
+    outsider = addOutsider("outsider", fabric -> fabric);
   }
 
-  private Outsider addOutsider() {
-    Transports own = cluster.addOutsider("outsider");
+  Outsider addOutsider(String name, UnaryOperator<Fabric> around) {
+    Transports own = cluster.addOutsider(name);
     MetadataClient metadata = own.metadata(cluster.service());
     RemoteRegions remote =
         new RemoteRegions(
-            own.environment(), metadata, own.fabric(), own.calls(), own.remoteOptions());
+            own.environment(),
+            metadata,
+            around.apply(own.fabric()),
+            own.calls(),
+            own.remoteOptions());
     own.lifetimes().add("regions", remote);
     return new Outsider(
         own, metadata, remote, new ClusterRegions(own.environment(), remote, metadata));
@@ -82,6 +90,24 @@ final class SimulatedHomes implements AutoCloseable {
 
   NodeHost host(NodeId id) {
     return cluster.host(id);
+  }
+
+  /** The regions as the programs of a node see them. */
+  Regions regionsAt(NodeId id) {
+    return host(id).node().core().home().regions();
+  }
+
+  Replicator replicator(NodeId id) {
+    return host(id).node().core().home().replicator();
+  }
+
+  /** How many calls of a kind a node has had. */
+  long calls(NodeId id, String kind) {
+    return host(id).node().core().home().calls().callCounts().getOrDefault(kind, 0L);
+  }
+
+  long usedBytes(NodeId id) {
+    return host(id).lent().usedBytes();
   }
 
   /** Creates a file that its home has open for writing. It has no regions yet. */
@@ -104,28 +130,41 @@ final class SimulatedHomes implements AutoCloseable {
     outsider.metadata.setXattr(inode, name, new byte[] {(byte) ('0' + replicas)}, 0);
   }
 
-  /** Makes the regions of a file, on so many hosts each. */
-  void make(InodeId inode, int replicas) {
+  /** Makes a file at ONE that so many hosts have. */
+  InodeId make(int replicas) {
+    return make(Layout.plain(ONE).withWanted(replicas));
+  }
+
+  /** Makes a file with its regions and their backups. */
+  InodeId make(Layout layout) {
+    InodeId inode = declare(layout);
     outsider.regions.open(inode, layout(inode), true).close();
-    if (replicas > 1) {
-      want(inode, replicas);
-      outsider.regions.keepCopies(inode, layout(inode), replicas);
+    if (layout.wanted() > 1) {
+      outsider.regions.keepCopies(inode, layout(inode), layout.wanted());
+    }
+    return inode;
+  }
+
+  /** Another file takes the rest of a host's memory. */
+  void leaveFree(NodeId id, long bytes) {
+    try (Region ballast = outsider.remote.open(declare(Layout.plain(id)), id, true)) {
+      ballast.allocate(FallocateMode.ALLOCATE, 0, MEMORY_BYTES - usedBytes(id) - bytes);
     }
   }
 
   /** Waits until all know how much memory each running host has left. */
   void awaitFigures() {
     for (NodeHost host : cluster.running()) {
-      await(
+      cluster.eventually(
           () ->
-              cluster.operator().metadata().nodes().stream()
+              assertThat(cluster.operator().metadata().nodes())
                   .anyMatch(
                       node ->
                           node.id().equals(host.id())
                               && node.capacityBytes() > 0
                               && node.usedBytes() == host.lent().takenBytes()));
     }
-    sleep(Metadata.RECENT_NODES.multipliedBy(2));
+    cluster.pass(Metadata.RECENT_NODES.multipliedBy(2));
   }
 
   Layout layout(InodeId inode) {
@@ -134,7 +173,7 @@ final class SimulatedHomes implements AutoCloseable {
 
   /** Waits until another host is the home of a file, and returns that. */
   NodeId homeAfter(NodeId former, InodeId inode) {
-    await(() -> !layout(inode).home().equals(former));
+    cluster.eventually(() -> assertThat(layout(inode).home()).isNotEqualTo(former));
     return layout(inode).home();
   }
 
@@ -161,20 +200,25 @@ final class SimulatedHomes implements AutoCloseable {
       if (reply.getErrno() != 0 || reply.getHome().getTakeOver().getFinished()) {
         return reply.getDetail() + reply.getHome().getTakeOver().getDetail();
       }
-      sleep(Duration.ofMillis(5));
+      cluster.pass(Duration.ofMillis(5));
     }
   }
 
   /** Waits until each part of a file has all its backups, and compares them. */
   void assertCopiesAreEqual(InodeId inode) {
     int backups = layout(inode).wanted() - 1;
-    await(
+    cluster.eventually(
         () ->
-            layout(inode).parts().stream()
+            assertThat(layout(inode).parts())
                 .allMatch(
                     part ->
                         part.inSync().size() == backups
                             && completeBackups(inode, part.primary()) == backups));
+    assertCopiesAreEqualNow(inode);
+  }
+
+  void assertCopiesAreEqualNow(InodeId inode) {
+    int backups = layout(inode).wanted() - 1;
     for (NodeId primary : layout(inode).primaries()) {
       assertThat(call(primary, about(inode).setCheckCopies(0)).getHome().getCopiesChecked())
           .isEqualTo(CopiesChecked.newBuilder().setComplete(backups).build());
@@ -220,13 +264,7 @@ final class SimulatedHomes implements AutoCloseable {
   /** Kills a node, and waits for the end of its lease. */
   void kill(NodeId id) {
     host(id).kill();
-    awaitLeaseEnd(id);
-  }
-
-  void awaitLeaseEnd(NodeId id) {
-    for (NodeHost other : cluster.running()) {
-      await(() -> other.id().equals(id) || !other.metadata().isAlive(id));
-    }
+    cluster.awaitLeaseEnd(host(id));
   }
 
   void start(NodeId id) {
@@ -255,54 +293,23 @@ final class SimulatedHomes implements AutoCloseable {
     Runnable heal = cutFromService(id);
     var unused = homeAfter(id, inode);
     heal.run();
-    await(() -> host(id).node().membership().isLeaseHeld());
-    for (NodeHost other : cluster.running()) {
-      await(() -> other.metadata().isAlive(id));
-    }
-    await(() -> outsider.metadata.isAlive(id));
-  }
-
-  /** Runs a task in another thread. If it throws, the test fails. */
-  <T> CompletableFuture<T> inBackground(Supplier<T> task) {
-    CompletableFuture<T> result = new CompletableFuture<>();
-    cluster.environment().execute(() -> result.complete(task.get()));
-    return result;
-  }
-
-  CompletableFuture<Boolean> runInBackground(Runnable task) {
-    return inBackground(
+    cluster.eventually(
         () -> {
-          task.run();
-          return true;
+          assertThat(host(id).node().membership().isLeaseHeld()).isTrue();
+          assertThat(cluster.running()).allMatch(other -> other.metadata().isAlive(id));
+          assertThat(outsider.metadata.isAlive(id)).isTrue();
         });
   }
 
-  <T> T join(CompletableFuture<T> result) {
-    cluster.await(result::isDone, () -> "a task hangs");
-    return result.join();
-  }
-
-  /** For any thread. The condition may make calls. */
-  void await(BooleanSupplier condition) {
-    Environment clock = cluster.environment();
-    long start = clock.nanos();
-    for (long millis = 1; !condition.getAsBoolean(); millis = Math.min(2 * millis, 500)) {
-      assertThat(Duration.ofNanos(clock.nanos() - start)).as("the wait").isLessThan(PATIENCE);
-      sleep(Duration.ofMillis(millis));
-    }
+  /** Gives each thread its number. */
+  void inParallel(int threads, IntConsumer work) {
+    cluster.inParallel(
+        IntStream.range(0, threads).<Runnable>mapToObj(i -> () -> work.accept(i)).toList());
   }
 
   /** Lets other threads run, for a random time. */
   void pause(Duration most) {
-    sleep(Duration.ofNanos(cluster.environment().random().nextLong(most.toNanos())));
-  }
-
-  private void sleep(Duration time) {
-    try {
-      cluster.environment().sleep(time);
-    } catch (InterruptedException e) {
-      throw new AssertionError(e);
-    }
+    cluster.pass(Duration.ofNanos(cluster.environment().random().nextLong(most.toNanos())));
   }
 
   @Override

@@ -45,7 +45,7 @@ public final class SimulatedCluster implements AutoCloseable {
 
   final Scheduler scheduler;
   final Path directory;
-  final SimulatedFabric.Device device;
+  SimulatedFabric.Device device;
 
   private final LogCapture logs;
 
@@ -80,6 +80,11 @@ public final class SimulatedCluster implements AutoCloseable {
     replicas.forEach(Host::start);
     own = new SimulatedProcess(scheduler, "operator");
     operator = new Operator(transportsOf(own, null), service());
+  }
+
+  /** Replaces the seed's choice, for the processes that start from now on. */
+  public void useAtomics(Atomics atomics) {
+    device = new SimulatedFabric.Device(atomics, device.worksAlone());
   }
 
   public List<InetSocketAddress> service() {
