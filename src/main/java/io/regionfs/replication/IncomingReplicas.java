@@ -15,17 +15,16 @@ import io.regionfs.proto.Pull;
 import io.regionfs.store.BackupReplicas;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
-import org.jspecify.annotations.Nullable;
 
 /** Lets other hosts make, adopt and journal their backups at this host. */
 public final class IncomingReplicas {
   private final LentMemory memory;
   private final Replicator replicator;
   private final FileHomes homes;
-  private final @Nullable HeldJournals journals;
+  private final HeldJournals journals;
 
   IncomingReplicas(
-      LentMemory memory, Replicator replicator, FileHomes homes, @Nullable HeldJournals journals) {
+      LentMemory memory, Replicator replicator, FileHomes homes, HeldJournals journals) {
     this.memory = memory;
     this.replicator = replicator;
     this.homes = homes;
@@ -34,9 +33,6 @@ public final class IncomingReplicas {
 
   /** Answers a node whose journal this host has, or is to have. */
   public HomeReply journal(JournalCall call) {
-    if (journals == null) {
-      throw new FsException(Errno.EOPNOTSUPP, "this host takes no journals");
-    }
     HomeReply reply = journals.answer(call);
     replicator.watch();
     return reply;
@@ -49,9 +45,7 @@ public final class IncomingReplicas {
 
   /** Makes the backups here current. To be called before anybody asks whether there is one. */
   public void catchUp() {
-    if (journals != null) {
-      journals.catchUp();
-    }
+    journals.catchUp();
   }
 
   /**
@@ -61,19 +55,19 @@ public final class IncomingReplicas {
    */
   public void catchUp(InodeId inode) {
     catchUp();
-    if (journals != null && journals.isBehind(inode)) {
+    if (journals.isBehind(inode)) {
       throw new FsException(Errno.ENOSPC, "the host has no room for its backup of file " + inode);
     }
   }
 
   /** If not, {@link #catchUp()} has nothing to do, and does not wait. */
   public boolean holdsJournals() {
-    return journals != null && !journals.isEmpty();
+    return !journals.isEmpty();
   }
 
   /** As {@link HeldJournals#holdsBack}. */
   boolean isHeldBack(InodeId inode, long number) {
-    return journals != null && journals.holdsBack(inode, number);
+    return journals.holdsBack(inode, number);
   }
 
   /** Begins an empty backup for another host's region. */

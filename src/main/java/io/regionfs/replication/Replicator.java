@@ -95,14 +95,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   private List<InodeId> next = List.of();
 
-  /** For a host that takes no journals of others. The caller closes all arguments. */
-  public Replicator(LentMemory memory, RemoteRegions others, FileHomes homes) {
-    this(memory, others, homes, null);
-  }
-
   /** The caller closes all arguments. */
   public Replicator(
-      LentMemory memory, RemoteRegions others, FileHomes homes, @Nullable HeldJournals journals) {
+      LentMemory memory, RemoteRegions others, FileHomes homes, HeldJournals journals) {
     this.work = new BackgroundWork(memory.environment(), "copy-repair", Integer.MAX_VALUE);
     this.watcher = new DeferredTask(memory.environment(), "copies", this::lookAfterAll);
     this.leaseGuard = new DeferredTask(memory.environment(), "copy-lease", this::guardLease);
