@@ -492,8 +492,16 @@ final class LayoutModel {
       case 2 -> goAway(victim);
       default -> losePower(victim);
     }
-    files.forEach(file -> file.image = file.image.afterRestart());
+    onRestart();
     checkAll();
+  }
+
+  private void onRestart() {
+    for (ModelFile file : files) {
+      FileImage next = file.image.afterRestart();
+      file.mayLoseReservation |= next.leastMemory() < file.image.leastMemory();
+      file.image = next;
+    }
   }
 
   private void kill(NodeHost victim) {
@@ -539,7 +547,7 @@ final class LayoutModel {
     if (away != null) {
       note("%s starts again", away);
       cluster.startAgain(away);
-      files.forEach(file -> file.image = file.image.afterRestart());
+      onRestart();
       away = null;
     }
   }
@@ -601,6 +609,9 @@ final class LayoutModel {
     checkAll();
     note("count memory");
     for (ModelFile file : files) {
+      if (file.mayLoseReservation) {
+        file.use(here, O_RDWR, open -> {}); // only a writer's close updates st_blocks
+      }
       awaitBackups(file);
       if (layout(file).isReplicated() && file.image.size() > 0) {
         assertThat(cluster.operator().differentBackups(file.inode))

@@ -38,6 +38,9 @@ final class ModelFile {
 
   FileImage image = FileImage.EMPTY;
 
+  /** A node has restarted while the file had memory reserved beyond its end. */
+  boolean mayLoseReservation;
+
   /** Null: it was removed, and lives while it has descriptors. */
   @Nullable Place place;
 
