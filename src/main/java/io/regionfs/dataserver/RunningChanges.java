@@ -18,13 +18,20 @@ import java.util.function.Supplier;
  * for use by many threads.
  */
 final class RunningChanges {
-  private record Change(RpcResponder responder, long client, long inode) {}
+  private record Change(RpcResponder responder, Request request) {
+    /** Also if an earlier process of the same node has sent it. */
+    boolean precedes(Request other) {
+      return request.getHome().getInode() == other.getHome().getInode()
+          && (request.getClientId() == other.getClientId()
+              || (request.getNode() != 0 && request.getNode() == other.getNode()));
+    }
+  }
 
   /** At most one for each thread. */
   private final Queue<Change> running = new ConcurrentLinkedQueue<>();
 
   Reply run(Request request, RpcResponder responder, Supplier<Reply> work) {
-    Change change = new Change(responder, request.getClientId(), request.getHome().getInode());
+    Change change = new Change(responder, request);
     running.add(change);
     try {
       return responder.isFenced() ? Refusal.fenced() : work.get();
@@ -43,9 +50,7 @@ final class RunningChanges {
       return;
     }
     for (Change change : running) {
-      if (change.client == request.getClientId()
-          && change.inode == call.getInode()
-          && change.responder.isFenced()) {
+      if (change.precedes(request) && change.responder.isFenced()) {
         throw new FsException(Errno.EAGAIN, "a call of an earlier connection has not ended");
       }
     }
