@@ -47,7 +47,7 @@ final class AppendedFile extends SharedFile {
     } else if (choice % 2 == 0) {
       readAll(program, file);
     } else {
-      stat(program);
+      poll(program, file);
     }
   }
 
@@ -68,7 +68,8 @@ final class AppendedFile extends SharedFile {
     tell(program, "append " + number + ": done");
   }
 
-  private void stat(Program program) {
+  @Override
+  void poll(Program program, OpenFile file) {
     InodeId own = Objects.requireNonNull(inode);
     long least = acknowledgedBytes;
     tell(program, "stat ...");

@@ -178,6 +178,10 @@ final class Faults {
     return powerless || !cures.isEmpty() || time - curedAt < AFTERMATH.toNanos();
   }
 
+  boolean areOver() {
+    return over;
+  }
+
   /** Whether the last fault is forgotten. */
   boolean isCalm() {
     return !isHurtSince(scheduler.now());
@@ -223,7 +227,15 @@ final class Faults {
         if (!process.isDead()) {
           killed |= host instanceof NodeHost;
           host.kill();
-          lasting(host.name + " is dead", host::start);
+          if (scheduler.oneIn(3)) { // the next process can overtake what this one has sent
+            lasting(host.name + " is dead", host::start, Duration.ofMillis(20).toNanos());
+            lasting(
+                host.name + " cannot send to " + peer.name,
+                network.cut(host.name, peer.name),
+                scheduler.someNanos(Duration.ofMillis(100), Duration.ofSeconds(5)));
+          } else {
+            lasting(host.name + " is dead", host::start);
+          }
         }
       }
       case ELECTION -> consensus.elect();
@@ -235,6 +247,10 @@ final class Faults {
   }
 
   private void lasting(String fault, Runnable cure) {
+    lasting(fault, cure, someDuration());
+  }
+
+  private void lasting(String fault, Runnable cure, long nanos) {
     onChange(fault);
     Runnable end =
         () -> {
@@ -244,7 +260,7 @@ final class Faults {
         };
     cures.add(end);
     scheduler.after(
-        someDuration(),
+        nanos,
         () -> {
           if (cures.remove(end)) {
             end.run();
@@ -253,8 +269,8 @@ final class Faults {
   }
 
   private long someDuration() {
-    Duration least = Duration.ofMillis(scheduler.oneOf(List.of(20, 2000, 11_000)));
-    return scheduler.someNanos(least, Duration.ofSeconds(16));
+    Duration least = Duration.ofMillis(scheduler.oneOf(List.of(20, 2000, 12_000)));
+    return scheduler.someNanos(least, Duration.ofSeconds(18));
   }
 
   /** Heals all that is hurt. */

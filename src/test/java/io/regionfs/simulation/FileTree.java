@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fs.RegionFileSystem;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -94,6 +95,27 @@ final class FileTree {
     }
   }
 
+  /** Keeps a file open for as long as others use it. */
+  void follow(Program program) throws InterruptedException {
+    if (current.isEmpty()) {
+      return;
+    }
+    SharedFile file = scheduler.oneOf(current);
+    tolerate(
+        program,
+        file,
+        () -> {
+          try (OpenFile opened = open(program, file, false)) {
+            while (current.contains(file) && !faults.areOver()) {
+              file.poll(program, opened);
+              faults.rest(
+                  program.node.process(),
+                  scheduler.someNanos(Duration.ofMillis(100), Duration.ofSeconds(2)));
+            }
+          }
+        });
+  }
+
   private void create(Program program) throws InterruptedException {
     int own = program.node.membership().node().value() % directories.size();
     InodeId directory = scheduler.oneIn(4) ? top : directories.get(own);
@@ -108,30 +130,45 @@ final class FileTree {
     tolerate(
         program,
         file,
-        () -> {
-          RegionFileSystem files = program.node.files();
-          FileSystem.Created made =
-              files.create(directory, name, 0666, Program.O_RDWR, Program.CALLER);
-          file.inode = made.attributes().inode();
-          file.tell(
-              program,
-              "created as " + made.attributes().inode() + " " + made.attributes().layout().parts());
-          if (features.needsSync()) {
-            files.sync();
-          }
-          // Often nobody knows the file before it is closed, so that its directory stays delegated.
-          boolean alone = scheduler.oneIn(2);
-          try {
-            if (!alone) {
-              current.add(file);
-            }
-            use(program, file, made.file(), true);
-          } finally {
-            if (alone && !scheduler.isClosing()) {
-              current.add(file);
-            }
-          }
-        });
+        scheduler.oneIn(3) ? () -> mknod(program, file) : () -> createAndUse(program, file));
+  }
+
+  /** Its first writer has to make its region. */
+  private void mknod(Program program, SharedFile file) {
+    onCreated(
+        program,
+        file,
+        program.node.files().makeFile(file.directory, file.name, 0666, Program.CALLER));
+    current.add(file);
+  }
+
+  private void createAndUse(Program program, SharedFile file) throws InterruptedException {
+    FileSystem.Created made =
+        program
+            .node
+            .files()
+            .create(file.directory, file.name, 0666, Program.O_RDWR, Program.CALLER);
+    onCreated(program, file, made.attributes());
+    // Often nobody knows the file before it is closed, so that its directory stays delegated.
+    boolean alone = scheduler.oneIn(2);
+    try {
+      if (!alone) {
+        current.add(file);
+      }
+      use(program, file, made.file(), true);
+    } finally {
+      if (alone && !scheduler.isClosing()) {
+        current.add(file);
+      }
+    }
+  }
+
+  private void onCreated(Program program, SharedFile file, Attributes made) {
+    file.inode = made.inode();
+    file.tell(program, "created as " + made.inode() + " " + made.layout().parts());
+    if (features.needsSync()) {
+      program.node.files().sync();
+    }
   }
 
   /** As a kernel does, it looks the names up first. That recalls another host's directory. */

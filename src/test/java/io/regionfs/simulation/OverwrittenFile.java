@@ -162,7 +162,8 @@ final class OverwrittenFile extends SharedFile {
   private void change(
       Program program, String what, List<Register> changed, long number, Runnable call) {
     tell(program, what + " ...");
-    List<Register.Write> writes = changed.stream().map(range -> range.beginWrite(number)).toList();
+    List<Register.Write> writes =
+        changed.stream().map(range -> range.beginWrite(number, program.node.process())).toList();
     try {
       call.run();
     } catch (FsException e) {
@@ -190,6 +191,11 @@ final class OverwrittenFile extends SharedFile {
 
   private static String text(Register range) {
     return range.offset + "+" + range.length;
+  }
+
+  @Override
+  void poll(Program program, OpenFile file) {
+    read(program, file, ranges.get(ranges.size() - 1));
   }
 
   @Override

@@ -80,9 +80,11 @@ final class Programs implements Faults.Losses {
   }
 
   private void useBytes(NodeHost.Node node, FileTree tree) {
+    // Other programs on its node would tell a follower what has changed.
+    boolean follows = node.membership().node().value() > 2 && scheduler.oneIn(2);
     for (int i = 0; i < onEachNode; i++) {
       Program program = new Program(node);
-      repeat(node, () -> tree.work(program));
+      repeat(node, follows ? () -> tree.follow(program) : () -> tree.work(program));
     }
     if (features.moves()) {
       int mostMillis = scheduler.oneOf(List.of(1000, 10_000));

@@ -17,12 +17,21 @@ final class Register {
   static final class Write {
     private final long number;
     private final long begin;
+    private final @Nullable SimulatedProcess writer;
     private long end = NEVER;
     private boolean acknowledged;
 
-    private Write(long number, long begin) {
+    private Write(long number, long begin, @Nullable SimulatedProcess writer) {
+      this.writer = writer;
       this.number = number;
       this.begin = begin;
+    }
+
+    private boolean isOfAnEarlierProcessThan(Write other) {
+      return writer != null
+          && other.writer != null
+          && writer.isDead()
+          && writer.host.equals(other.writer.host);
     }
   }
 
@@ -45,12 +54,12 @@ final class Register {
     this.offset = offset;
     this.length = length;
     this.moments = moments;
-    acknowledge(beginWrite(0));
+    acknowledge(beginWrite(0, null));
   }
 
-  Write beginWrite(long number) {
+  Write beginWrite(long number, @Nullable SimulatedProcess writer) {
     settled = null;
-    writes.add(new Write(number, moments.getAsLong()));
+    writes.add(new Write(number, moments.getAsLong(), writer));
     return writes.get(writes.size() - 1);
   }
 
@@ -58,6 +67,12 @@ final class Register {
     write.acknowledged = true;
     write.end = Math.min(write.end, moments.getAsLong());
     replacedBefore = Math.max(replacedBefore, write.begin);
+    // What a killed node has left on its way must not overwrite the writes of its successor.
+    for (Write other : writes) {
+      if (other.isOfAnEarlierProcessThan(write)) {
+        other.end = Math.min(other.end, write.begin);
+      }
+    }
   }
 
   /** It was refused, so no later read may see it. */

@@ -49,6 +49,9 @@ abstract class SharedFile {
   abstract void use(Program program, OpenFile file, boolean mayWrite, int choice)
       throws InterruptedException;
 
+  /** Looks only at the end of the file, as {@code tail -f} does. */
+  abstract void poll(Program program, OpenFile file);
+
   abstract void readAll(Program program, OpenFile file);
 
   /** Whether all changes have returned, so that the copies have to be equal. */
