@@ -182,6 +182,11 @@ final class Faults {
     return over;
   }
 
+  boolean isApartFromService(NodeHost.Node node) {
+    return cluster.replicas.stream()
+        .noneMatch(replica -> network.connects(node.process().host, replica.name));
+  }
+
   /** Whether the last fault is forgotten. */
   boolean isCalm() {
     return !isHurtSince(scheduler.now());

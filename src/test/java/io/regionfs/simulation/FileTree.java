@@ -124,7 +124,7 @@ final class FileTree {
     SharedFile file =
         load == Features.Load.APPENDS
             ? new AppendedFile(directory, name, scheduler)
-            : new OverwrittenFile(directory, name, scheduler, load == Features.Load.LOCKS);
+            : new OverwrittenFile(directory, name, scheduler, faults, load == Features.Load.LOCKS);
     all.add(file);
     file.tell(program, "create ...");
     tolerate(

@@ -21,6 +21,7 @@ final class OverwrittenFile extends SharedFile {
   private static final int TRUNCATE = 7;
   private static final int FIRST_READ = 8;
 
+  private final Faults faults;
   private final boolean locked;
   private final List<Register> ranges = new ArrayList<>();
   private final List<Holding> holdings = new ArrayList<>();
@@ -66,8 +67,10 @@ final class OverwrittenFile extends SharedFile {
     }
   }
 
-  OverwrittenFile(InodeId directory, Name name, Scheduler scheduler, boolean locked) {
+  OverwrittenFile(
+      InodeId directory, Name name, Scheduler scheduler, Faults faults, boolean locked) {
     super(directory, name, scheduler);
+    this.faults = faults;
     this.locked = locked;
     long offset = scheduler.oneIn(2) ? 0 : (long) Long.BYTES * scheduler.random.nextInt(20_000);
     for (int i = scheduler.random.nextInt(3); i >= 0; i--) {
@@ -137,7 +140,9 @@ final class OverwrittenFile extends SharedFile {
     try {
       // A node that is cut off goes on, so that it is still there when another gets the lock.
       for (int i = scheduler.random.nextInt(6);
-          i >= 0 || !program.node.membership().isLeaseHeld();
+          i >= 0
+              || faults.isApartFromService(program.node)
+              || !program.node.membership().isLeaseHeld();
           i--) {
         List<NodeHost.Node> writers =
             holdings.stream().filter(Holding::mayWrite).map(one -> one.node).toList();
