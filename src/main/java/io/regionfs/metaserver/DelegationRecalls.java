@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /**
  * Asks nodes to return delegated directories that somebody else needs, and lets calls wait for
@@ -110,6 +111,27 @@ final class DelegationRecalls {
           return left.isEmpty() ? next.get() : afterReturn(asker, left, next);
         },
         term);
+  }
+
+  /**
+   * Completes when each of these directories is returned or its holder is away. A return may report
+   * further directories below them, which are recalled too. Each round begins deeper, so this ends
+   * although nodes get new delegations meanwhile.
+   */
+  CompletableFuture<Void> recallTrees(int asker, List<Long> directories) {
+    if (directories.isEmpty()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    CompletableFuture<Reply> done = CompletableFuture.completedFuture(FixedReplies.DONE);
+    return CompletableFuture.allOf(
+            directories.stream().collect(Collectors.groupingBy(this::holderOf)).values().stream()
+                .map(held -> afterReturn(asker, held, () -> done))
+                .toArray(CompletableFuture<?>[]::new))
+        .thenCompose(
+            over ->
+                recallTrees(
+                    asker,
+                    replica.read(names -> names.quotaHolders().delegatedBelow(directories))));
   }
 
   private int holderOf(long directory) {

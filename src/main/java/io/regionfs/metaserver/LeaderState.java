@@ -310,8 +310,8 @@ final class LeaderState {
       return CompletableFuture.completedFuture(reply);
     }
     List<Long> held = replica.read(names -> names.quotaHolders().recharged(operation));
-    CompletableFuture<Reply> done = CompletableFuture.completedFuture(reply);
-    return (held.isEmpty() ? done : delegations.afterReturn(asker, held, () -> done))
+    return delegations
+        .recallTrees(asker, held)
         .thenCompose(returnedOrAway -> allowances.makeRoomFor(operation))
         .thenApply(made -> reply); // a node that is away adds nothing
   }

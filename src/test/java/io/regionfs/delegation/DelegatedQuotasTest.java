@@ -179,6 +179,28 @@ class DelegatedQuotasTest extends DelegationScript {
   }
 
   @Test
+  void aNewQuotaCoversDirectoriesThatAreNotReportedYet() {
+    InodeId deep = mkdir(one, mkdir(one, top, "work"), "deep");
+
+    limit(false, 5, 0);
+
+    assertThat(fill(one, deep, "f")).isEqualTo(3);
+  }
+
+  @Test
+  void aNewQuotaHoldsAlthoughAnotherHolderIsAway() {
+    NodeHost last = add();
+    file(one, mkdir(one, top, "away"), "unreported");
+    one.kill();
+    cluster.awaitLeaseEnd(one);
+    InodeId work = mkdir(last, top, "work");
+
+    limit(false, 5, 0);
+
+    assertThat(fill(last, work, "f")).isEqualTo(3);
+  }
+
+  @Test
   void aDirectoryThatMovesUnderAQuotaIsLimitedAtOnce() {
     limit(false, 5, 0);
     InodeId outer = mkdir(other, InodeId.ROOT, "outer");

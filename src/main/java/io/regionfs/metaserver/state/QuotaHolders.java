@@ -8,6 +8,7 @@ import io.regionfs.proto.Rename;
 import io.regionfs.proto.RequestAllowance;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -95,15 +96,31 @@ public final class QuotaHolders {
     if (inodes.find(operation.getSetQuota().getDirectory()) instanceof Directory limited) {
       tops.add(limited);
     }
+    return delegated(held -> tops.stream().anyMatch(top -> inodes.isWithin(held, top)));
+  }
+
+  /** The delegated directories whose parent is one of these, or lies below one. */
+  public List<Long> delegatedBelow(List<Long> directories) {
+    Set<Long> tops = Set.copyOf(directories);
+    return delegated(
+        held -> {
+          Directory at = held;
+          while (!tops.contains(at.parent)
+              && at.parent != at.id
+              && inodes.find(at.parent) instanceof Directory up) {
+            at = up;
+          }
+          return at.parent != at.id && tops.contains(at.parent);
+        });
+  }
+
+  private List<Long> delegated(Predicate<Directory> chosen) {
     return inodes
         .delegations()
         .nodes()
         .boxed()
         .flatMap(node -> inodes.directoriesDelegatedTo(node).stream())
-        .filter(
-            id ->
-                inodes.find(id) instanceof Directory held
-                    && tops.stream().anyMatch(top -> inodes.isWithin(held, top)))
+        .filter(id -> inodes.find(id) instanceof Directory held && chosen.test(held))
         .toList();
   }
 
