@@ -27,7 +27,7 @@ record Features(
     NAMES(2),
     QUOTA_OF_FILES(1),
     APPENDS(4),
-    OVERWRITES(2),
+    OVERWRITES(3),
     LOCKS(2);
 
     private final int weight;

@@ -17,12 +17,15 @@ import java.util.Objects;
  * do that only under its lock, and two of them must never both be allowed to write.
  */
 final class OverwrittenFile extends SharedFile {
-  private static final int PUNCH = 6;
-  private static final int TRUNCATE = 7;
+
   private static final int FIRST_READ = 8;
 
   private final Faults faults;
   private final boolean locked;
+
+  /** The choices before this one are writes, and those up to the reads are truncations. */
+  private final int punch;
+
   private final List<Register> ranges = new ArrayList<>();
   private final List<Holding> holdings = new ArrayList<>();
 
@@ -72,6 +75,7 @@ final class OverwrittenFile extends SharedFile {
     super(directory, name, scheduler);
     this.faults = faults;
     this.locked = locked;
+    this.punch = scheduler.oneOf(List.of(4, 6));
     long offset = scheduler.oneIn(2) ? 0 : (long) Long.BYTES * scheduler.random.nextInt(20_000);
     for (int i = scheduler.random.nextInt(3); i >= 0; i--) {
       int length = someLength();
@@ -94,7 +98,7 @@ final class OverwrittenFile extends SharedFile {
     int index = scheduler.random.nextInt(ranges.size());
     Register range = ranges.get(index);
 
-    if (choice < PUNCH) {
+    if (choice < punch) {
       long number = nextNumber();
       change(
           program,
@@ -105,14 +109,14 @@ final class OverwrittenFile extends SharedFile {
       if (scheduler.oneIn(3)) {
         read(program, file, range); // before another write hides a loss
       }
-    } else if (choice == PUNCH) {
+    } else if (choice == punch) {
       change(
           program,
           "punch " + text(range),
           List.of(range),
           0,
           () -> file.allocate(FallocateMode.PUNCH_HOLE, range.offset, range.length));
-    } else if (choice == TRUNCATE) {
+    } else if (choice < FIRST_READ) {
       AttributeChange size = new AttributeChange(null, null, null, range.offset, null, null);
       InodeId target = Objects.requireNonNull(inode);
       change(
