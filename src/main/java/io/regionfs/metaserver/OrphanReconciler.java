@@ -222,10 +222,7 @@ final class OrphanReconciler implements Passes.Work {
         HomeCall.newBuilder()
             .setInode(file.getInode())
             .setStat(Ping.getDefaultInstance())
-            .setMaybeUnwritten(
-                file.getSize() == 0
-                    && file.getCopiesCount() == 0
-                    && file.getStripeHostsCount() == 0);
+            .setMaybeUnwritten(file.getSize() == 0 && file.getCopiesCount() == 0);
     return nodes
         .call(host, Request.newBuilder().setHome(stat), ATTEMPT)
         .thenApply(

@@ -104,6 +104,29 @@ class WorstMomentsTest {
   }
 
   @Test
+  void aStripedFileIsEmptyIfItsFirstWriterDiesBeforeItReachesTheHosts() {
+    cluster.addAll(2, AMPLE_BYTES, "dirsync");
+    Program other = new Program(cluster.nodes.get(0).node());
+    InodeId file = makeFile(other.node, directory(other.node, "stripe", "2x64K"));
+    NodeHost writer = cluster.add(AMPLE_BYTES, "dirsync");
+    Predicate<Network.Call> attach =
+        call -> call.from().equals(writer.name) && call.request().getHome().hasAttach();
+    List<Network.Call> sent = cluster.network.record(attach);
+    var unused = cluster.network.drop(attach);
+    writer.process().execute(() -> open(writer.node(), file).close());
+    cluster.await(() -> !sent.isEmpty(), () -> "the writer does not attach");
+
+    writer.kill();
+    cluster.pass(Duration.ofSeconds(30));
+
+    try (OpenFile open = open(other.node, file)) {
+      assertThat(other.read(open, 0, 8)).isEmpty();
+      other.write(open, 64 << 10, 8, 1, false);
+      assertThat(other.read(open, 64 << 10, 16)).containsExactly(1);
+    }
+  }
+
+  @Test
   void aFileWithCopiesThatIsRemovedWhileItIsMadeLeavesNothing() throws InterruptedException {
     List<NodeHost.Node> nodes = start(2);
     InodeId top = directory(nodes.get(0), "replicas", "2");
