@@ -9,6 +9,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.Attributes;
+import io.regionfs.proto.Close;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
@@ -64,6 +65,9 @@ final class OrphanReconciler implements Passes.Work {
   /** Files that are to be settled when their holder has returned them. */
   private final Set<Long> delegated = new HashSet<>();
 
+  /** Files that a close has left unsettled. Each brings one pass, until it is written again. */
+  private final Set<Long> closed = new HashSet<>();
+
   /** Hosts that have not answered in this pass. */
   private final Set<Integer> silent = new HashSet<>();
 
@@ -102,6 +106,13 @@ final class OrphanReconciler implements Passes.Work {
     if (opened || operation.hasDelegated() || operation.hasMoveFile()) {
       watched = 0;
     }
+    if (operation.getOpen().getWrite()) {
+      closed.remove(operation.getOpen().getInode());
+    }
+    if (operation.hasClose()) {
+      onClose(operation.getClose());
+    }
+    operation.getCloseFiles().getClosesList().forEach(this::onClose);
     if (operation.hasEndLapsedWrites() || operation.hasForgetNode()) {
       look();
     }
@@ -109,6 +120,26 @@ final class OrphanReconciler implements Passes.Work {
         && delegated.removeIf(file -> !isDelegated(file))) {
       look();
     }
+  }
+
+  /** A writer may have got no answer from the home. First, other writers may settle the file. */
+  private void onClose(Close close) {
+    long file = close.getInode();
+    if (!close.hasSettled() && awaitsSettling(file) && closed.add(file)) {
+      term.schedule(
+          ATTEMPT,
+          () -> {
+            if (awaitsSettling(file)) {
+              look();
+            } else {
+              closed.remove(file);
+            }
+          });
+    }
+  }
+
+  private boolean awaitsSettling(long file) {
+    return !replica.<List<Unsettled>>read(n -> n.unsettled(file, 1)).isEmpty();
   }
 
   private boolean isDelegated(long file) {
@@ -261,6 +292,7 @@ final class OrphanReconciler implements Passes.Work {
     }
     if (!opening.test(file.inode()) && isUnsettled(file) && watched == file.inode()) {
       settled++;
+      closed.remove(file.inode());
       proposals.proposeUnanswered(
           Operation.newBuilder()
               .setSettle(Messages.settle(new InodeId(file.inode()), all))

@@ -20,7 +20,6 @@ import io.regionfs.store.Role;
 import io.regionfs.threads.DeferredTask;
 import java.time.Duration;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -62,8 +61,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   private final Migrations migrations;
   private final IncomingReplicas incoming;
 
-  /** The undecided regions of the former process, until {@link #recover}. */
-  private final Set<LentRegion> left = new HashSet<>();
+  private final RegionRecovery recovery;
 
   private final BackgroundWork work;
 
@@ -110,12 +108,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     this.failover = new Failover(memory, this, hosts, work);
     this.migrations = new Migrations(memory, this, homes);
     this.inventory = new Inventory(memory, this, hosts);
-    memory.forEachRegion(
-        (inode, region) -> {
-          if (region.role().is(Role.UNDECIDED)) {
-            left.add(region);
-          }
-        });
+    this.recovery = new RegionRecovery(memory, this, hosts);
     memory.replicateBy(this);
     homes.watch(this::onClusterChange);
     onClusterChange();
@@ -431,41 +424,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     }
   }
 
-  /**
-   * Asks the service about the regions that a former process has left, if they had or wanted
-   * backups. To be called once, before they are used.
-   */
+  /** Runs the {@link RegionRecovery}. To be called once, before the regions are used. */
   public void recover() {
-    memory.forEachRegion(
-        (inode, region) -> {
-          boolean undecided = left.remove(region);
-          try {
-            if (undecided) {
-              decide(region, hosts.steps().fenceFormerProcess(inode));
-            } else if (region.slot().wantsCopies()) {
-              learnWanted(inode);
-            }
-          } catch (FsException e) {
-            if (e.errno() != Errno.ENOENT) {
-              throw e;
-            }
-            if (undecided) { // otherwise the service may not know the file yet
-              memory.abandon(inode, region, NotPrimaryException.UNKNOWN);
-            }
-          }
-        });
-  }
-
-  private void decide(LentRegion region, Attributes file) {
-    long version = file.layout().version();
-    switch (file.layout().roleOf(hosts.homes().self())) {
-      case PRIMARY -> serve(region, file, false);
-      case IN_SYNC -> {
-        memory.demote(file.inode(), region, version);
-        watch();
-      }
-      case SYNCING, NONE -> memory.abandon(file.inode(), region, version);
-    }
+    recovery.run();
   }
 
   @Override
@@ -616,6 +577,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   @Override
   public void close() {
+    recovery.close();
     migrations.close();
     work.close();
     watcher.close();

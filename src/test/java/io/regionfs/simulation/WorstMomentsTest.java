@@ -127,6 +127,53 @@ class WorstMomentsTest {
   }
 
   @Test
+  void aFileIsSettledIfItsLastWriterClosesItWithoutTheHome() {
+    cluster.addAll(2, AMPLE_BYTES, "dirsync");
+    Program reader = new Program(cluster.nodes.get(0).node());
+    InodeId file = makeFile(reader.node, InodeId.ROOT);
+    NodeHost writer = cluster.nodes.get(1);
+    cluster.pass(Duration.ofSeconds(5)); // the service looks for such files after each join
+
+    var unused = writer.metadata().open(file, true); // and it fails to make the region
+    open(writer.node(), file).close();
+    cluster.pass(Duration.ofSeconds(5));
+
+    try (OpenFile open = open(reader.node, file)) {
+      assertThat(reader.read(open, 0, 8)).isEmpty();
+    }
+  }
+
+  @Test
+  void aNodeStartsAlthoughAnAbsentHostHasTheDirectoryOfItsReplicatedFile() {
+    NodeHost home = cluster.add(1 << 20, "dirsync"); // too small to keep a journal
+    NodeHost backup = cluster.add(AMPLE_BYTES, "dirsync");
+    NodeHost holder = cluster.add(AMPLE_BYTES);
+    InodeId top = directory(home.node());
+    InodeId file = makeFile(home.node(), top);
+    try (OpenFile open = open(home.node(), file)) {
+      new Program(home.node()).write(open, 0, 8, 1, false);
+    }
+    Programs.setAttribute(home.node(), file, "replicas", "2");
+    cluster.eventually(
+        () -> {
+          Name name = Name.of("made at " + cluster.scheduler.now());
+          boolean delegated = cluster.consensus.holderOf(file).equals(holder.id());
+          var unused = holder.files().makeFile(top, name, 0666, Program.CALLER);
+          assertThat(delegated).isTrue();
+        });
+    cluster.nodes.forEach(NodeHost::kill);
+    cluster.pass(Duration.ofSeconds(15));
+
+    cluster.startAgain(home);
+    cluster.startAgain(backup);
+    cluster.startAgain(holder);
+
+    try (OpenFile open = open(holder.node(), file)) {
+      assertThat(new Program(holder.node()).read(open, 0, 8)).containsExactly(1);
+    }
+  }
+
+  @Test
   void aFileWithCopiesThatIsRemovedWhileItIsMadeLeavesNothing() throws InterruptedException {
     List<NodeHost.Node> nodes = start(2);
     InodeId top = directory(nodes.get(0), "replicas", "2");
