@@ -172,7 +172,8 @@ class RealOriginsIT {
 
     sh("kill -STOP " + server.pid());
     long start = System.nanoTime();
-    String errors = sh("for i in $(seq 12); do cat impatient/cache/$i 2>&1 & done; wait");
+    String errors =
+        sh("for i in $(seq 12); do cat impatient/cache/$i >said$i 2>&1 & done; wait; cat said*");
     Duration waited = Duration.ofNanos(System.nanoTime() - start);
     sh("kill -CONT " + server.pid());
 
