@@ -260,6 +260,11 @@ final class Directory {
     try {
       result = action.get();
     } catch (FsException e) {
+      if (isReleased(e)) { // the call stays open in the history, as that of a lost host does
+        scheduler.story.tell(of.subject, text + ": not acknowledged");
+        onLostChanges(node.process());
+        return;
+      }
       LongUnaryOperator meaning =
           isHolderAway(e) ? LongUnaryOperator.identity() : refusals.get(e.errno());
       if (meaning == null) {
@@ -274,6 +279,11 @@ final class Directory {
   /** The call has changed nothing then. */
   static boolean isHolderAway(FsException e) {
     return e.errno() == Errno.EIO && e.detail().contains("which is away");
+  }
+
+  /** The caller's host has lost its lease before the change reached a backup of its journal. */
+  static boolean isReleased(FsException e) {
+    return e.errno() == Errno.EIO && e.detail().contains("has released this node's directories");
   }
 
   /** An open file has to outlive its name, also if it was opened without a call. */
@@ -296,7 +306,7 @@ final class Directory {
     }
   }
 
-  void onPowerLoss(SimulatedProcess process) {
+  void onLostChanges(SimulatedProcess process) {
     history.forgetUnsafeReads(process);
     files.values().forEach(one -> one.forgetUnsafeReads(process));
   }

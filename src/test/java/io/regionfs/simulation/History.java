@@ -80,7 +80,10 @@ final class History {
     events.add(call);
   }
 
-  /** The process has lost power. Its own calls may have seen changes that are lost with it. */
+  /**
+   * The process has lost power or its directories. Its own calls may have seen changes that were in
+   * progress, and are lost.
+   */
   void forgetUnsafeReads(Object process) {
     boolean unsafe = false;
     for (Call call : events) {

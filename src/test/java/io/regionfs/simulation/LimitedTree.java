@@ -63,7 +63,7 @@ final class LimitedTree {
         node.files().sync();
       }
     } catch (FsException e) {
-      if (e.errno() == Errno.EDQUOT || Directory.isHolderAway(e)) {
+      if (e.errno() == Errno.EDQUOT || Directory.isHolderAway(e) || Directory.isReleased(e)) {
         return;
       }
       throw e;
@@ -87,7 +87,7 @@ final class LimitedTree {
     } catch (FsException e) {
       if (Directory.isHolderAway(e)) {
         files.add(file);
-      } else if (!evicts || e.errno() != Errno.ENOENT) {
+      } else if (!Directory.isReleased(e) && (!evicts || e.errno() != Errno.ENOENT)) {
         throw new AssertionError(file + " cannot be removed: " + e.getMessage(), e);
       }
     }

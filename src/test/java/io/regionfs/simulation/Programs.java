@@ -178,7 +178,7 @@ final class Programs implements Faults.Losses {
 
   @Override
   public void onPowerLoss(NodeHost host) {
-    directories.forEach(directory -> directory.onPowerLoss(host.node().process()));
+    directories.forEach(directory -> directory.onLostChanges(host.node().process()));
     beforeReturn(host);
   }
 
