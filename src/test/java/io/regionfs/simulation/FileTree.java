@@ -33,6 +33,9 @@ final class FileTree {
   private final int mostFiles;
   private final int replacedOneIn;
 
+  /** The longest rests that an open may get. With only one, the calls of all programs alternate. */
+  private final List<Integer> restMillis;
+
   /** Those that programs can choose. */
   private final List<SharedFile> current = new ArrayList<>();
 
@@ -52,6 +55,7 @@ final class FileTree {
     this.features = features;
     this.faults = faults;
     this.top = top;
+    restMillis = scheduler.oneIn(2) ? List.of(400) : List.of(5, 50, 600, 600, 600, 10_000);
     mostFiles = scheduler.oneOf(List.of(1, 2, 4));
     replacedOneIn = scheduler.oneOf(List.of(3, 30, 1000, 1000));
     if (features.stripes()) {
@@ -134,12 +138,15 @@ final class FileTree {
   }
 
   /** Its first writer has to make its region. */
-  private void mknod(Program program, SharedFile file) {
+  private void mknod(Program program, SharedFile file) throws InterruptedException {
     onCreated(
         program,
         file,
         program.node.files().makeFile(file.directory, file.name, 0666, Program.CALLER));
     current.add(file);
+    if (features.moves()) {
+      changeLayout(program.node, file);
+    }
   }
 
   private void createAndUse(Program program, SharedFile file) throws InterruptedException {
@@ -187,7 +194,7 @@ final class FileTree {
     long lostLeases = program.node.membership().lostLeases();
     try (opened) {
       // Calls of a burst follow each other so soon that a host gets a write lease.
-      Duration longest = Duration.ofMillis(scheduler.oneOf(List.of(5, 50, 600, 600, 600, 10_000)));
+      Duration longest = Duration.ofMillis(scheduler.oneOf(restMillis));
       int choice = scheduler.random.nextInt(SharedFile.CHOICES);
       int changesOneIn = scheduler.oneOf(List.of(1, 30));
       for (int i = scheduler.oneOf(List.of(0, 1, 3, 10, 30)); i > 0; i--) {
@@ -254,21 +261,24 @@ final class FileTree {
 
   /** Moves a file to any host, or changes how many hosts keep it. Either may be refused. */
   void changeLayout(NodeHost.Node node) throws InterruptedException {
-    SharedFile file = current.isEmpty() ? null : scheduler.oneOf(current);
-    if (file == null || file.inode == null) {
-      return;
+    if (!current.isEmpty()) {
+      changeLayout(node, scheduler.oneOf(current));
     }
+  }
+
+  private void changeLayout(NodeHost.Node node, SharedFile file) throws InterruptedException {
+    InodeId inode = Objects.requireNonNull(file.inode);
     try {
       Layout layout = node.metadata().lookup(file.directory, file.name).layout();
       if (scheduler.oneIn(3)) {
         String copies = Integer.toString(1 + scheduler.random.nextInt(3));
         scheduler.story.tell(file.toString(), file + " gets " + copies + " copies");
-        Programs.setAttribute(node, file.inode, "replicas", copies);
+        Programs.setAttribute(node, inode, "replicas", copies);
       } else {
         NodeId from = scheduler.oneOf(layout.hosts());
         NodeHost to = scheduler.oneOf(cluster.nodes);
         scheduler.story.tell(file.toString(), file + " moves from " + from + " to " + to);
-        var unused = cluster.operator().move(file.inode, from, to.name);
+        var unused = cluster.operator().move(inode, from, to.name);
       }
     } catch (FsException | CommandException e) {
       scheduler.story.tell(file.toString(), file + " stays as it is: " + e.getMessage());

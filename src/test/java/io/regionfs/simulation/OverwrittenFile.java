@@ -106,7 +106,7 @@ final class OverwrittenFile extends SharedFile {
           List.of(range),
           number,
           () -> program.write(file, range.offset, range.length, number, false));
-      if (scheduler.oneIn(3)) {
+      if (scheduler.oneIn(2)) {
         read(program, file, range); // before another write hides a loss
       }
     } else if (choice == punch) {

@@ -122,8 +122,10 @@ final class SimulatedConnection implements Connection {
     open = false;
     needsFence |= !inFlight.isEmpty();
     back.discard();
-    if (!isAccepted() || scheduler.oneIn(2)) {
+    if (!isAccepted() || scheduler.oneIn(4)) {
       forth.discard();
+    } else if (!scheduler.oneIn(3)) {
+      forth.stall(scheduler.random.nextLong(HEARD_WITHIN));
     }
     if (isAccepted()) {
       forth.send(() -> peer.drop(this));

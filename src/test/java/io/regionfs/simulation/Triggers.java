@@ -11,9 +11,9 @@ import java.util.Set;
 
 /**
  * Chooses the moments of faults. A random time nearly always meets hosts that do nothing. So a
- * fault waits for a step of a protocol. Half of the faults wait for a change that is made but not
- * yet acknowledged. For the others, each kind of step is about as likely, however rare that kind
- * is.
+ * fault waits for a step of a protocol. Half of the faults wait for a change that is under way but
+ * not yet acknowledged. For the others, each kind of step is about as likely, however rare that
+ * kind is.
  */
 final class Triggers {
   /** A change, or the first step of its kind, gets a waiting fault once in so many cases. */
@@ -70,7 +70,9 @@ final class Triggers {
       return;
     }
     if (awaitsChange
-        ? arrived && CHANGES.contains(kind) && scheduler.oneIn(RELUCTANCE)
+        ? (arrived || kind == SimulatedBatch.Kind.WRITE)
+            && CHANGES.contains(kind)
+            && scheduler.oneIn(RELUCTANCE)
         : scheduler.oneIn(RELUCTANCE * count)) {
       Fault fault = waiting.remove();
       scheduler.story.tell(

@@ -52,6 +52,13 @@ final class Wire {
     }
   }
 
+  /** As when the next packet is lost again and again. */
+  void stall(long nanos) {
+    if (!packets.isEmpty()) {
+      packets.addFirst(new Packet(scheduler.now() + nanos, packets.remove().arrival));
+    }
+  }
+
   void discard() {
     packets.clear();
   }
