@@ -200,7 +200,10 @@ public final class Allowances implements AutoCloseable {
   }
 
   private Known of(LentSlot region) {
-    Known found = known.computeIfAbsent(region.inode(), inode -> new Known(region));
+    Known found =
+        known.compute(
+            region.inode(),
+            (inode, old) -> old == null || old.region.hasEnded() ? new Known(region) : old);
     returns.runWithin(PERIOD);
     return found;
   }
@@ -221,7 +224,7 @@ public final class Allowances implements AutoCloseable {
     try {
       mine.turn.lockInterruptibly();
       try {
-        while (!mine.allows(needed, version)) {
+        while (!region.hasEnded() && !mine.allows(needed, version)) {
           long held = region.heldBytes();
           long ahead = Math.min(MOST_AHEAD, held);
           Allowance answer = mine.ask(metadata, held, needed, needed + ahead);
@@ -276,6 +279,9 @@ public final class Allowances implements AutoCloseable {
     }
     mine.turn.lock();
     try {
+      if (region.hasEnded()) {
+        return;
+      }
       mine.reported = false;
       long held = region.withHeldBytes(bytes -> mine.bytes = bytes);
       Allowance unused = mine.ask(metadata, held, held, held);
@@ -313,7 +319,9 @@ public final class Allowances implements AutoCloseable {
   private void giveBackIdle(Known region) {
     boolean limited = !region.isUnlimited(version);
     boolean direct = limited && region.region.isDirect();
-    if (limited && (!region.reported || region.region.heldBytes() != region.bytes)) {
+    if (region.region.hasEnded()) {
+      known.remove(region.region.inode(), region);
+    } else if (limited && (!region.reported || region.region.heldBytes() != region.bytes)) {
       giveBack(region.region);
     } else if (!direct && region.idleNanos() > FORGOTTEN_NANOS) {
       known.remove(region.region.inode(), region); // it is asked for again when it is needed

@@ -30,6 +30,11 @@ public final class LentSlot {
     return lock.inode();
   }
 
+  /** If so, the file may have another region here by now. */
+  boolean hasEnded() {
+    return lock.hasEnded();
+  }
+
   /** Whether the region is about to move to another home, so that writes are refused. */
   boolean isAboutToMove() {
     return lock.refusesWrites();

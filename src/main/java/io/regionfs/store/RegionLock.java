@@ -44,6 +44,11 @@ final class RegionLock {
     this.memory = memory;
   }
 
+  /** Needs no lock. */
+  boolean hasEnded() {
+    return gone;
+  }
+
   InodeId inode() {
     return inode;
   }

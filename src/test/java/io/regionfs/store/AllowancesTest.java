@@ -11,6 +11,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import io.regionfs.threads.ManualEnvironment;
 import java.time.Duration;
 import java.util.List;
@@ -94,6 +95,26 @@ class AllowancesTest {
   private static void refused(Errno errno, ThrowingCallable call) {
     assertThatThrownBy(call)
         .isInstanceOfSatisfying(FsException.class, e -> assertThat(e.errno()).isEqualTo(errno));
+  }
+
+  @Test
+  void aRegionThatHasLeftDoesNotReportForItsSuccessor() throws Exception {
+    ManualEnvironment time = LentMemoryFixture.withoutThreads();
+    home.restart(time);
+    home.memory.limitBy(service, Duration.ZERO);
+    InodeId file = new InodeId(1);
+    LentRegion former = home.memory.findOrMake(file, 1);
+    home.memory.abandon(file, former, 2);
+    home.memory.reportUse(former); // as a thread does that has waited meanwhile
+
+    try (Region back = home.memory.open(file, NodeId.NONE, true, 3)) {
+      back.write(0, bytes, 0, PAGE);
+      time.pass(Duration.ofSeconds(1));
+      assertThat(service.used()).isEqualTo(PAGE);
+
+      home.memory.reportUse(former);
+      assertThat(service.used()).isEqualTo(PAGE);
+    }
   }
 
   @Test
