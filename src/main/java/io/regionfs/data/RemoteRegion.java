@@ -222,7 +222,7 @@ final class RemoteRegion implements Region {
     Local local = new Local(buffer.address(), buffer.key());
     int count = untilDone(transfer -> RemoteReader.read(transfer, offset, offset + wanted, local));
     if (access.leases() != null) {
-      access.leases().settle(target.inode(), offset, offset + count);
+      access.leases().settle(this, offset, offset + count);
     }
     sink.accept(buffer.address(), count);
   }

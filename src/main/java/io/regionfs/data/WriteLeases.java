@@ -16,8 +16,17 @@ public final class WriteLeases {
   private final NodeId self;
   private final Map<Long, WriteLease> leases = new ConcurrentHashMap<>();
 
+  /**
+   * A file has a region for each part, and a lease of a former home says nothing of the new one.
+   */
+  private record Place(InodeId inode, NodeId host) {
+    Place(RemoteRegion region) {
+      this(region.inode(), region.home());
+    }
+  }
+
   /** Whose leases are exclusive. There is at most one for each region. */
-  private final Map<InodeId, LeasedWrites> exclusive = new ConcurrentHashMap<>();
+  private final Map<Place, LeasedWrites> exclusive = new ConcurrentHashMap<>();
 
   private volatile @Nullable RemoteAccess way;
 
@@ -55,7 +64,7 @@ public final class WriteLeases {
           lease.begin(
               region.untilAnswered(HomeCall.newBuilder().setTakeWriteLease(ask)).getWriteLease());
       if (granted && lease.isExclusive()) {
-        exclusive.put(region.inode(), owner);
+        exclusive.put(new Place(region), owner);
       }
       return granted ? lease : null;
     } finally {
@@ -66,7 +75,7 @@ public final class WriteLeases {
   }
 
   void forget(RemoteRegion region, LeasedWrites owner) {
-    exclusive.remove(region.inode(), owner);
+    exclusive.remove(new Place(region), owner);
   }
 
   /**
@@ -74,8 +83,8 @@ public final class WriteLeases {
    * now: another thread of this host may be writing them under an exclusive lease, or may have
    * failed to.
    */
-  void settle(InodeId inode, long from, long to) {
-    LeasedWrites owner = exclusive.get(inode);
+  void settle(RemoteRegion region, long from, long to) {
+    LeasedWrites owner = exclusive.isEmpty() ? null : exclusive.get(new Place(region));
     if (owner != null) {
       owner.settle(from, to);
     }

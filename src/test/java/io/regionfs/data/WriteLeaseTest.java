@@ -246,6 +246,23 @@ class WriteLeaseTest {
     }
   }
 
+  @Test
+  void aWriterReadsAtTheNewHomeAfterTheFormerOneHasEndedDuringItsWrite() {
+    Regions regions = homes.regionsAt(writer);
+    try (RegionBytes bytes = new RegionBytes(regions);
+        Region region = regions.open(inode, ONE, false)) {
+      takeExclusiveLease(bytes, region);
+      Runnable heal = cutFromCopy();
+      var write = homes.cluster.runInBackground(() -> bytes.write(region, 0, block(1)));
+      homes.cluster.pass(A_WHILE);
+      homes.kill(ONE);
+      heal.run();
+      homes.cluster.join(write);
+
+      assertThat(bytes.read(region, 0, BLOCK)).isEqualTo(block(1));
+    }
+  }
+
   /** A program is killed while it writes. */
   @Test
   void whatWasReadStaysWhenAWriteWasInterrupted() {
