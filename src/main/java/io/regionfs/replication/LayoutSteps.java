@@ -56,6 +56,7 @@ record LayoutSteps(FileHomes homes) {
    *     is then repeated at the new primary.
    */
   void setBackups(InodeId inode, List<NodeId> inSync, List<NodeId> backups) {
+    long lease = homes.lease();
     var unused =
         update(
             inode,
@@ -63,6 +64,13 @@ record LayoutSteps(FileHomes homes) {
             layout -> {
               if (!isPrimaryIn(layout)) {
                 throw new NotPrimaryException(inode, layout.version());
+              }
+              // A host drops an unlisted backup when its primary's lease ends, and raises the
+              // version.
+              if ((lease < 0 || lease != homes.lease())
+                  && !ownPart(layout).inSync().containsAll(inSync)) {
+                throw new FsException(
+                    Errno.EAGAIN, "a new copy of region " + inode + " may have been dropped");
               }
               return asPrimary(layout, part -> syncingOnly(backups, part.withInSync(inSync)));
             });

@@ -238,6 +238,23 @@ class WorstMomentsTest {
     }
   }
 
+  @Test
+  void aCopyIsNotListedAfterItsHostHasDroppedIt() {
+    List<InodeId> files = new ArrayList<>();
+    makeFileWithACopy(
+        top -> {
+          NodeHost backup = cluster.nodes.get(1);
+          files.add(backup.files().inodeOf(top, NAME));
+          Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
+          cluster.eventually(() -> assertThat(backup.lent().hasBytesOf(files.get(0))).isFalse());
+          var unused = cluster.network.drop(call -> call.request().getHome().hasMakeCopy());
+          reconnect.run();
+          cluster.pass(Duration.ofSeconds(5));
+        });
+
+    assertThat(cluster.consensus.layoutOf(files.get(0)).part(0).inSync()).isEmpty();
+  }
+
   /**
    * @param meanwhile gets the directory, just before the service hears that the copy is in sync
    */
