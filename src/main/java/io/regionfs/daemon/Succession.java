@@ -13,6 +13,7 @@ import io.regionfs.fuse.MountHandover;
 import io.regionfs.fuse.UnansweredRequests;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.InodeId;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.ThisProcess;
@@ -244,18 +245,27 @@ final class Succession {
     LOG.info(
         "Programs have waited for about {} ms",
         TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - silentSince));
-    metadata.inheritOpens(Set.copyOf(inherited.requests().newInodes()));
+    keepNewFilesOpen(metadata);
     after(planned ? Duration.ZERO : SETTLED, inherited::settled);
     after(
         RESENT,
         () -> {
           inherited.requests().dropInherited();
-          metadata.inheritOpens(Set.of());
+
           // The kernel does not send the request of a program that was killed meanwhile.
           metadata.giveUpKeptPlaces(lockWaits);
           inherited.locks().dropInheritedWaits();
         });
     return mount;
+  }
+
+  /** A new file without a name would end before its request has opened it again. */
+  private void keepNewFilesOpen(MetadataClient metadata) {
+    Set<InodeId> files = Set.copyOf(records().requests().newInodes());
+    metadata.inheritOpens(files);
+    if (!files.isEmpty()) {
+      after(SETTLED, () -> keepNewFilesOpen(metadata));
+    }
   }
 
   private static void after(Duration time, Runnable task) {

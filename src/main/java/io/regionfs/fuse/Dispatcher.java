@@ -20,6 +20,7 @@ import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.RequestRecords;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -124,7 +125,9 @@ final class Dispatcher implements AutoCloseable {
   private void serve(
       int opcode, Request in, Reply out, RequestRecords.@Nullable Progress progress) {
     try {
-      if (!in.isResent() || !resent.answers(in, out, progress)) {
+      if (in.isResent()) {
+        serveAgain(opcode, in, out, progress);
+      } else {
         retrying(opcode, in, out);
       }
       if (!out.settled() && wantsReply(opcode)) {
@@ -138,6 +141,18 @@ final class Dispatcher implements AutoCloseable {
     } catch (Throwable e) {
       refuse(out, opcode, Errno.EIO); // before logging, which also fails if there is no memory
       LOG.error("Opcode {} on inode {} failed: EIO", opcode, in.node(), e);
+    }
+  }
+
+  private void serveAgain(
+      int opcode, Request in, Reply out, RequestRecords.@Nullable Progress progress) {
+    List<Runnable> closes = resent.withdrawUnsent(in);
+    try {
+      if (!resent.answers(in, out, progress)) {
+        retrying(opcode, in, out);
+      }
+    } finally {
+      closes.forEach(Runnable::run);
     }
   }
 

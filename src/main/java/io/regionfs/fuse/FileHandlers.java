@@ -230,9 +230,14 @@ final class FileHandlers implements AutoCloseable {
   }
 
   void release(long handle) {
+    withdraw(handle).run();
+  }
+
+  /** Ends a handle, and returns what closes its file. */
+  Runnable withdraw(long handle) {
     Opened opened = files.remove(handle);
     records.handles().closedFile(handle);
-    close(opened);
+    return () -> close(opened);
   }
 
   private void close(Opened opened) {

@@ -19,6 +19,7 @@ import io.regionfs.model.RequestProgress.Change;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.HandleRecords;
 import io.regionfs.restart.RequestRecords;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,12 +73,9 @@ final class ResentRequests {
     };
   }
 
-  /** Is shown each resent request first. Returns whether it has sent the reply. */
+  /** Is shown each resent request before its handler. Returns whether it has sent the reply. */
   boolean answers(Request in, Reply out, RequestRecords.@Nullable Progress progress) {
-    switch (in.opcode()) {
-      case Opcode.OPEN, Opcode.CREATE, Opcode.TMPFILE, Opcode.OPENDIR -> releaseUnsent(in.number());
-      default -> {}
-    }
+
     RequestRecords.Outcome earlier =
         progress == null ? RequestRecords.Outcome.NOT_DONE : progress.earlierOutcome();
     if (!earlier.known()) {
@@ -95,17 +93,18 @@ final class ResentRequests {
     return earlier.done();
   }
 
-  /** Closes the handle that was made for this request, because the kernel has not got it. */
-  private void releaseUnsent(long request) {
-    for (HandleRecords.File file : records.filesOf(request)) {
-      try {
-        fileSystem.keep(file.inode()); // it may have no name
-      } catch (FsException e) {
-        LOG.debug("Inode {} is gone: {}", file.inode(), e.getMessage());
-      }
-      files.release(file.handle());
-    }
-    records.directoriesOf(request).forEach(directory -> directories.release(directory.handle()));
+  /**
+   * Takes back the handle that was made for this request, because the kernel has not got it.
+   *
+   * @return what closes its file, for after the reply: a last close can end a file, or seal it
+   */
+  List<Runnable> withdrawUnsent(Request in) {
+    records
+        .directoriesOf(in.number())
+        .forEach(directory -> directories.release(directory.handle()));
+    return records.filesOf(in.number()).stream()
+        .map(file -> files.withdraw(file.handle()))
+        .toList();
   }
 
   private static boolean mayBeFirstWrite(Request in) {

@@ -7,9 +7,11 @@ import io.regionfs.model.RequestProgress;
 import io.regionfs.model.RequestProgress.Change;
 import io.regionfs.restart.RecordTable.Kind;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,6 +52,9 @@ public final class RequestRecords {
 
   /** The slots that earlier processes have left, by the kernel's number of the request. */
   private final Map<Long, Integer> inherited = new ConcurrentHashMap<>();
+
+  /** What the inherited requests have made that this process is serving, by the same number. */
+  private final Map<Long, Long> answering = new HashMap<>();
 
   /** What became of a command. */
   public record Outcome(boolean known, boolean done, long newInode) {
@@ -107,11 +112,13 @@ public final class RequestRecords {
   }
 
   /**
-   * The inodes that inherited requests have made, or may have. The requests may still open them.
+   * The inodes that inherited requests have made, or may have. A request may open its inode until
+   * it is answered.
    */
-  public List<InodeId> newInodes() {
-    return inherited.values().stream()
-        .map(slot -> table.get(slot, NEW_INODE))
+  public synchronized List<InodeId> newInodes() {
+    return Stream.concat(
+            inherited.values().stream().map(slot -> table.get(slot, NEW_INODE)),
+            answering.values().stream())
         .filter(inode -> inode != 0)
         .map(InodeId::new)
         .toList();
@@ -135,16 +142,28 @@ public final class RequestRecords {
    * @param request the kernel's number, without the mark of a resent one
    */
   public Progress begin(long request, Change change) {
-    Progress progress =
-        new Progress(request, change, inherited.isEmpty() ? null : inherited.remove(request));
+    Progress progress = new Progress(request, change, inherited.isEmpty() ? null : claim(request));
     RequestProgress.CURRENT.set(progress);
     return progress;
+  }
+
+  private synchronized @Nullable Integer claim(long request) {
+    Integer slot = inherited.remove(request);
+    if (slot != null) {
+      answering.put(request, table.get(slot, NEW_INODE));
+    }
+    return slot;
+  }
+
+  private synchronized void onAnswered(long request) {
+    answering.remove(request);
   }
 
   /** The record of one request. Only the thread that serves the request uses it. */
   public final class Progress implements RequestProgress, AutoCloseable {
     private final long request;
     private final Change change;
+    private final boolean isInherited;
     private @Nullable Integer slot;
     private long state;
     private long appendId;
@@ -153,6 +172,7 @@ public final class RequestRecords {
     private Progress(long request, Change change, @Nullable Integer slot) {
       this.request = request;
       this.change = change;
+      this.isInherited = slot != null;
       this.slot = slot;
       this.state = slot == null ? NOT_DONE : table.get(slot, STATE);
     }
@@ -256,6 +276,9 @@ public final class RequestRecords {
     @Override
     public void close() {
       CURRENT.set(null);
+      if (isInherited) {
+        onAnswered(request);
+      }
       if (slot != null) {
         table.remove(slot);
       }

@@ -54,6 +54,21 @@ class MountRecordsTest {
   }
 
   @Test
+  void aNewFileIsKeptUntilItsRequestIsAnswered() throws IOException {
+    RequestProgress first = records.requests().begin(2, RequestProgress.Change.CREATE);
+    first.sending(7, 1);
+    first.done(FILE.value());
+    crash();
+    try (RequestRecords.Progress again =
+        records.requests().begin(2, RequestProgress.Change.CREATE)) {
+      records.requests().dropInherited();
+      assertThat(again.earlierOutcome().done()).isTrue();
+      assertThat(records.requests().newInodes()).containsExactly(FILE);
+    }
+    assertThat(records.requests().newInodes()).isEmpty();
+  }
+
+  @Test
   void aCrashDuringAResentRequestCountsHoweverLateItComes() throws IOException {
     crash();
     records.beginResent();
