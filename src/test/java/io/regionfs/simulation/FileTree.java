@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * The files whose bytes programs use. They are made and removed all the time, in a shared directory
@@ -43,6 +44,9 @@ final class FileTree {
   private final List<SharedFile> retired = new ArrayList<>();
 
   private final List<SharedFile> all = new ArrayList<>();
+
+  /** The next file that is made or gets another layout. */
+  private CompletableFuture<SharedFile> nextChanged = new CompletableFuture<>();
 
   private interface Calls {
     void make() throws InterruptedException;
@@ -120,6 +124,35 @@ final class FileTree {
         });
   }
 
+  /** Makes one change just when a file is new, or while its layout changes. */
+  void barge(Program program) throws InterruptedException {
+    CompletableFuture<SharedFile> next = nextChanged;
+    if (program.node.process().await(next, Duration.ofSeconds(5))) {
+      SharedFile file = next.join();
+      program
+          .node
+          .process()
+          .sleep(
+              Duration.ofNanos(
+                  scheduler.someNanos(Duration.ofNanos(200_000), Duration.ofMillis(30))));
+      tolerate(
+          program,
+          file,
+          () -> {
+            try (OpenFile opened = open(program, file, true)) {
+              file.use(program, opened, true, 0);
+            }
+          });
+      readAll(program, file);
+    }
+  }
+
+  private void onChange(SharedFile file) {
+    CompletableFuture<SharedFile> present = nextChanged;
+    nextChanged = new CompletableFuture<>();
+    present.complete(file);
+  }
+
   private void create(Program program) throws InterruptedException {
     int own = program.node.membership().node().value() % directories.size();
     InodeId directory = scheduler.oneIn(4) ? top : directories.get(own);
@@ -146,6 +179,8 @@ final class FileTree {
     current.add(file);
     if (features.moves()) {
       changeLayout(program.node, file);
+    } else {
+      onChange(file);
     }
   }
 
@@ -270,6 +305,7 @@ final class FileTree {
     InodeId inode = Objects.requireNonNull(file.inode);
     try {
       Layout layout = node.metadata().lookup(file.directory, file.name).layout();
+      onChange(file);
       if (scheduler.oneIn(3)) {
         String copies = Integer.toString(1 + scheduler.random.nextInt(3));
         scheduler.story.tell(file.toString(), file + " gets " + copies + " copies");

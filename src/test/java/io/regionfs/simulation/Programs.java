@@ -86,6 +86,10 @@ final class Programs implements Faults.Losses {
       Program program = new Program(node);
       repeat(node, follows ? () -> tree.follow(program) : () -> tree.work(program));
     }
+    if (!follows && scheduler.oneIn(features.moves() ? 2 : 6)) {
+      Program program = new Program(node);
+      repeat(node, () -> tree.barge(program));
+    }
     if (features.moves()) {
       int mostMillis = scheduler.oneOf(List.of(1000, 10_000));
       repeat(
