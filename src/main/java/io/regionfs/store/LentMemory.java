@@ -28,6 +28,7 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -61,7 +62,7 @@ import org.slf4j.LoggerFactory;
 public final class LentMemory implements Regions {
   private static final Logger LOG = LoggerFactory.getLogger(LentMemory.class);
 
-  private static final int MOST_DEPARTURES = 4096;
+  private static final int MOST_REMEMBERED = 4096;
 
   private final Environment environment;
   private final MemoryDirectory directory;
@@ -92,6 +93,11 @@ public final class LentMemory implements Regions {
 
   /** The layout versions in which the latest regions have left this host, the oldest first. */
   private final Map<InodeId, Long> departures = Collections.synchronizedMap(new LinkedHashMap<>());
+
+  /**
+   * The latest files that were deleted, the oldest first. Nobody would free a new region of one.
+   */
+  private final Set<InodeId> deletions = Collections.synchronizedSet(new LinkedHashSet<>());
 
   /** Null until this host can reach others. */
   private volatile @Nullable Replication replication;
@@ -386,6 +392,9 @@ public final class LentMemory implements Regions {
     if (ended.contains(inode)) {
       throw new FsException(Errno.EIO, "region " + inode + " was ended");
     }
+    if (deletions.contains(inode)) {
+      throw new FsException(Errno.ENOENT, "file " + inode + " was deleted");
+    }
     departures.remove(inode);
     return new LentRegion(inode, slots.occupy(inode, environment.timeOfDay()), host);
   }
@@ -578,7 +587,7 @@ public final class LentMemory implements Regions {
           region.leftInVersion(version);
           synchronized (departures) {
             departures.put(inode, version);
-            if (departures.size() > MOST_DEPARTURES) {
+            if (departures.size() > MOST_REMEMBERED) {
               departures.remove(departures.keySet().iterator().next());
             }
           }
@@ -595,6 +604,11 @@ public final class LentMemory implements Regions {
   }
 
   private void drop(InodeId inode, boolean open) {
+    synchronized (deletions) {
+      if (deletions.add(inode) && deletions.size() > MOST_REMEMBERED) {
+        deletions.remove(deletions.iterator().next());
+      }
+    }
     held.drop(inode);
     Replication now = replication;
     if (now != null) {
