@@ -9,7 +9,6 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.RequestProgress;
 import java.time.Instant;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -25,9 +24,6 @@ import org.jspecify.annotations.Nullable;
  * of the new one, and because the size of a file changes in one step, at the first part.
  */
 public final class LayoutRegion implements Region {
-
-  /** Less than the time from a home's last answer to the end of its lease. */
-  private static final long SAME_HOME_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private final InodeId inode;
   private final ClusterRegions regions;
@@ -236,7 +232,7 @@ public final class LayoutRegion implements Region {
         elsewhere |= !home.equals(sentTo);
         return region.findAppend(new AppendQuery(id, now - sentAt, elsewhere, false));
       }
-      return view.layout.wanted() > 1 && now - homeSeenAt > SAME_HOME_NANOS
+      return view.layout.wanted() > 1 && now - homeSeenAt > RemoteRegionState.SAME_HOME_NANOS
           ? region.findAppend(new AppendQuery(id, 0, false, false))
           : -1;
     }

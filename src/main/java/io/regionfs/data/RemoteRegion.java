@@ -146,8 +146,9 @@ final class RemoteRegion implements Region {
               .setAttach(
                   Attach.newBuilder().setMayBeNew(mayBeNew).setHasAtomics(homes.hasAtomics()))
               .build();
+      long askedAt = homes.environment().nanos();
       RemoteRegionState made =
-          new RemoteRegionState(link, caller.once(link, call, deadline(0)).getAttached());
+          new RemoteRegionState(link, caller.once(link, call, deadline(0)).getAttached(), askedAt);
       state = made;
       mayBeNew = false;
       return made;
@@ -210,6 +211,26 @@ final class RemoteRegion implements Region {
         });
   }
 
+  /**
+   * As {@link #untilDone}, for an attempt that only reads, and reads the slot. A card goes on
+   * serving a stopped process that a backup has replaced. So the result counts only if the home has
+   * lately answered a call.
+   */
+  private <T> T untilRead(Attempt<T> attempt) {
+    return untilDone(
+        transfer -> {
+          T result = attempt.with(transfer);
+          if (Slot.stateOf(transfer.slot(Slot.STATE)) != Slot.ALONE && target.copy() == 0) {
+            long now = homes.environment().nanos();
+            if (transfer.region().mayBeReplacedAt(now)) {
+              var unused = transfer.askStat();
+              transfer.region().onConfirmed(now);
+            }
+          }
+          return result;
+        });
+  }
+
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
     OffsetChecks.checkOffset(offset);
@@ -220,7 +241,7 @@ final class RemoteRegion implements Region {
       return;
     }
     Local local = new Local(buffer.address(), buffer.key());
-    int count = untilDone(transfer -> RemoteReader.read(transfer, offset, offset + wanted, local));
+    int count = untilRead(transfer -> RemoteReader.read(transfer, offset, offset + wanted, local));
     if (access.leases() != null) {
       access.leases().settle(this, offset, offset + count);
     }
@@ -334,7 +355,7 @@ final class RemoteRegion implements Region {
 
   @Override
   public RegionStat stat() {
-    return untilDone(
+    return untilRead(
         transfer -> {
           long word = transfer.refresh();
           if (Slot.isDirect(word)) {

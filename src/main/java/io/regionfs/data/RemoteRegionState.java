@@ -5,6 +5,7 @@ import io.regionfs.proto.Attached;
 import io.regionfs.proto.Exposure;
 import io.regionfs.proto.Exposures;
 import io.regionfs.proto.SizeSwap;
+import java.util.concurrent.TimeUnit;
 
 /**
  * What this host knows of a region over one connection to its home: the address of the slot, which
@@ -19,6 +20,9 @@ final class RemoteRegionState {
    */
   static final long UNKNOWN = -1;
 
+  /** Less than the time from a home's last answer to the end of its lease. */
+  static final long SAME_HOME_NANOS = TimeUnit.SECONDS.toNanos(5);
+
   private final HomeConnection link;
   private final long slotAddress;
   private final int slotKey;
@@ -30,7 +34,11 @@ final class RemoteRegionState {
   private volatile long ctimeNanos;
   private volatile boolean writtenByHome;
 
-  RemoteRegionState(HomeConnection link, Attached attached) {
+  /** The host was the home after this {@code Environment.nanos}. */
+  private volatile long confirmedAt;
+
+  RemoteRegionState(HomeConnection link, Attached attached, long askedAt) {
+    this.confirmedAt = askedAt;
     this.link = link;
     this.slotAddress = attached.getSlotAddress();
     this.slotKey = attached.getSlotKey();
@@ -48,6 +56,14 @@ final class RemoteRegionState {
    */
   long region() {
     return region;
+  }
+
+  boolean mayBeReplacedAt(long nanos) {
+    return nanos - confirmedAt > SAME_HOME_NANOS;
+  }
+
+  void onConfirmed(long askedAt) {
+    confirmedAt = askedAt;
   }
 
   long slotAddress() {

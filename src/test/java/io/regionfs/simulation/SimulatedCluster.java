@@ -87,6 +87,11 @@ public final class SimulatedCluster implements AutoCloseable {
     device = new SimulatedFabric.Device(atomics, device.worksAlone());
   }
 
+  /** The same, for devices that serve other hosts while their process is stopped. */
+  void useCards() {
+    device = new SimulatedFabric.Device(device.atomics(), true);
+  }
+
   public List<InetSocketAddress> service() {
     return replicas.stream().map(host -> host.address).toList();
   }

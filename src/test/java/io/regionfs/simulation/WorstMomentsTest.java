@@ -400,6 +400,41 @@ class WorstMomentsTest {
     }
   }
 
+  @Test
+  void nothingIsReadFromTheCardOfAStoppedHomeThatWasReplaced() {
+    cluster.useCards();
+    List<NodeHost.Node> nodes = start(2);
+    InodeId file = makeFile(nodes.get(0), directory(nodes.get(0), "replicas", "2"));
+    Program writer = new Program(nodes.get(1));
+    Program reader = new Program(start(1).get(0));
+    try (OpenFile written = open(writer.node, file);
+        OpenFile read = open(reader.node, file)) {
+      writer.write(written, 0, 8, 1, false);
+      assertThat(reader.read(read, 0, 8)).containsExactly(1);
+      nodes.get(0).process().pause();
+      writer.write(written, 0, 8, 2, false);
+      assertThat(reader.read(read, 0, 8)).containsExactly(2);
+    }
+  }
+
+  @Test
+  void aFirstWriterThatIsLateLeavesNoRegionOfADeletedFile() {
+    List<NodeHost.Node> nodes = start(2);
+    InodeId file = makeFile(nodes.get(0), InodeId.ROOT);
+    Runnable deliver = cluster.network.drop(call -> call.request().getHome().hasAttach());
+    var failure =
+        cluster.inBackground(
+            () -> catchThrowableOfType(FsException.class, () -> open(nodes.get(1), file).close()));
+    cluster.pass(Duration.ofSeconds(1));
+    Runnable reconnect = cutOffFromService(cluster.nodes.get(1));
+    nodes.get(0).files().unlink(InodeId.ROOT, NAME);
+    cluster.pass(Duration.ofSeconds(3));
+    deliver.run();
+    reconnect.run();
+    assertThat(cluster.join(failure)).hasMessageContaining("ENOENT");
+    assertThat(nodes.get(0).core().lent().status().regions()).isZero();
+  }
+
   private static void removeForEver(NodeHost.Node node, InodeId directory) {
     try {
       while (true) {
