@@ -279,6 +279,11 @@ public final class ClusterRegions implements Regions {
   }
 
   @Override
+  public boolean isEmpty(InodeId inode, NodeId home) {
+    return at(home).isEmpty(inode, home);
+  }
+
+  @Override
   public Map<InodeId, byte[]> readSmall(List<InodeId> files, NodeId home) {
     return at(home).readSmall(files, home);
   }

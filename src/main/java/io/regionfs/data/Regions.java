@@ -121,6 +121,11 @@ public interface Regions extends AutoCloseable {
     return stat(inode, onlyPrimary(layout));
   }
 
+  /** Whether the home knows that the file has no bytes. It may not have made its region yet. */
+  default boolean isEmpty(InodeId inode, NodeId home) {
+    return stat(inode, home).size() == 0;
+  }
+
   /**
    * Reads small files as a whole in one call. Nobody must have them open for writing.
    *

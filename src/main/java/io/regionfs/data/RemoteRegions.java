@@ -257,6 +257,13 @@ public final class RemoteRegions implements Regions {
   }
 
   @Override
+  public boolean isEmpty(InodeId inode, NodeId home) {
+    HomeReply reply =
+        ask(home, about(inode).setStat(Ping.getDefaultInstance()).setMaybeUnwritten(true).build());
+    return reply.hasUnwritten() || reply.getStat().getSize() == 0;
+  }
+
+  @Override
   public Map<InodeId, byte[]> readSmall(List<InodeId> files, NodeId home) {
     return smallFiles.read(files, home, false);
   }

@@ -532,7 +532,7 @@ final class OpenInode {
     long deadline = region.attachDeadline();
     lockInterruptibly();
     try {
-      return region.attach(deadline);
+      return region.attach(deadline, writes > 0);
     } finally {
       lock.unlock();
     }

@@ -38,8 +38,8 @@ final class OpenRegion {
 
   /**
    * The node that writes a file first makes its region right after opening the file. Another node
-   * may want to use the region before it exists. That node waits this long before it considers the
-   * region lost.
+   * may want to use the region before it exists. If the home cannot tell that the file is empty,
+   * that node waits this long before it considers the region lost.
    */
   private static final Duration ATTACH_GRACE = Duration.ofSeconds(2);
 
@@ -262,8 +262,9 @@ final class OpenRegion {
    * Returns the region, and attaches it first if necessary. Null while nobody has written the file.
    *
    * @param deadline by {@link Environment#nanos}; a region that does not exist by then is lost
+   * @param write whether this node has a write session
    */
-  @Nullable Region attach(long deadline) {
+  @Nullable Region attach(long deadline, boolean write) {
     while (region == null) {
       requireUsable();
       makeIfFirst();
@@ -273,22 +274,41 @@ final class OpenRegion {
       if (untouched) {
         return null;
       }
-      attachExisting(deadline);
+      try {
+        if (region == null) {
+          attachExisting();
+        }
+      } catch (FsException e) {
+        if (!justBegun || e.errno() != Errno.EIO) {
+          throw e;
+        }
+        if (isStillEmpty()) { // the first writer may be slow, or gone
+          if (write) {
+            make(null);
+          }
+          return region;
+        }
+        if (environment.nanos() - deadline > 0) {
+          throw e;
+        }
+        awaitAttached();
+      }
     }
     return region;
   }
 
-  private void attachExisting(long deadline) {
+  private boolean isStillEmpty() {
+    Layout asked = layout;
     try {
-      if (region == null) {
-        attachExisting();
-      }
+      boolean empty = regions.isEmpty(id, asked.home());
+      layout = metadata.attributes(id).layout(); // a former home has no region either
+      return empty && layout.version() == asked.version();
     } catch (FsException e) {
-      boolean late = environment.nanos() - deadline > 0;
-      if (!justBegun || e.errno() != Errno.EIO || late) {
+      if (e.errno() == Errno.EINTR || e.errno() == Errno.ETIMEDOUT) {
         throw e;
       }
-      awaitAttached();
+      LOG.debug("inode {} may have lost its region: {}", id, e.getMessage());
+      return false;
     }
   }
 

@@ -438,6 +438,11 @@ public final class LentMemory implements Regions {
   }
 
   @Override
+  public boolean isEmpty(InodeId inode, NodeId home) {
+    return wasNeverWritten(inode) || stat(inode, home).size() == 0;
+  }
+
+  @Override
   public void drop(InodeId inode, NodeId home) {
     drop(inode);
   }

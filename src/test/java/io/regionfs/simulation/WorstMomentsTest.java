@@ -435,6 +435,30 @@ class WorstMomentsTest {
     assertThat(nodes.get(0).core().lent().status().regions()).isZero();
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aSlowFirstWriterKeepsNobodyFromTheFile(boolean striped) {
+    List<NodeHost.Node> nodes = start(2);
+    InodeId file =
+        makeFile(nodes.get(0), striped ? directory(nodes.get(0), "stripe", "2x64K") : InodeId.ROOT);
+    Program other = new Program(nodes.get(1));
+    NodeHost slow = cluster.add(AMPLE_BYTES, "dirsync");
+    Runnable deliver =
+        cluster.network.drop(call -> call.from().equals(slow.name) && call.request().hasHome());
+    var first = cluster.runInBackground(() -> open(slow.node(), file).close());
+    cluster.pass(Duration.ofSeconds(1));
+    try (OpenFile read = other.node.files().open(file, Program.O_RDONLY, Program.CALLER)) {
+      assertThat(other.read(read, 0, 8)).isEmpty();
+      try (OpenFile written = open(other.node, file)) {
+        other.write(written, 64 << 10, 8, 1, false);
+      }
+      deliver.run();
+      var unused = cluster.join(first);
+      assertThat(other.read(read, 64 << 10, 16)).containsExactly(1);
+    }
+    assertThat(slow.files().attributes(file).size()).isEqualTo((64 << 10) + 8);
+  }
+
   private static void removeForEver(NodeHost.Node node, InodeId directory) {
     try {
       while (true) {
