@@ -168,6 +168,34 @@ def cached_reads(here: Path, other: Path) -> Iterator[None]:
             yield
 
 
+def shortened_unseen(here: Path, other: Path) -> Iterator[None]:
+    """The first read under a process corrects the kernel's size. Otherwise a later one may end in zeros."""
+    size = 1 << 30
+    name = made_at(other, "shortened", b"x")
+    os.truncate(other / name, size)
+
+    def excess_after_shortening(file: int) -> int:
+        nonlocal size
+        size -= 1
+        os.truncate(other / name, size)
+        time.sleep(0.5)  # until the file gets a lease again
+        expect(os.pread(file, 1, 0), b"x")
+        return int(run("stat", "--cached=always", "-Lc%s", f"/proc/{os.getpid()}/fd/{file}")) - size
+
+    # Only an open under a lease reads through the kernel's pages.
+    while excess_after_shortening(file := os.open(here / name, os.O_RDONLY)):
+        os.close(file)
+        os.stat(here / name)
+    process = here.parent / f"state-{here.name}" / "lock"
+    reader = process.read_text()
+    while True:
+        if (now := process.read_text()) != reader:
+            reader = now
+            expect(excess_after_shortening(file), 0)
+        time.sleep(0.05)
+        yield
+
+
 ON_A: dict[str, Program] = {
     "names at the service": names("."),
     "names in a delegated directory": names("own"),
@@ -181,6 +209,7 @@ ON_A: dict[str, Program] = {
     "a held lock": held_lock,
     "turns under a lock": taking_turns,
     "cached reads": cached_reads,
+    "a shortened file": shortened_unseen,
 }
 ON_B: dict[str, Program] = {
     "small appends of another host": appends("to-a", 100, False),

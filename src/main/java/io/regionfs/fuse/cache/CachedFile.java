@@ -6,6 +6,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -248,6 +249,14 @@ final class CachedFile {
 
   @Nullable Attributes told() {
     return told;
+  }
+
+  /** Takes these attributes unless others, which may be newer, have come first. */
+  synchronized Attributes toldOr(Attributes attributes) {
+    if (told == null) {
+      told(attributes);
+    }
+    return Objects.requireNonNullElse(told, attributes);
   }
 
   synchronized void told(Attributes attributes) {

@@ -70,10 +70,17 @@ final class Revalidation {
 
   /**
    * Leaves the kernel with the home's size and without old pages, for a read that is about to use
-   * them. Needs no metadata service.
+   * them. Needs the metadata service only for {@link #toldOrAsked}.
    */
   void beforeRead(CachedFile file, OpenFile reader, int thread) {
+    var unused = toldOrAsked(file);
     locked(file, () -> correct(file, reader, null, true, thread));
+  }
+
+  /** Only a whole answer can shorten a file. An earlier process may have given the last one. */
+  private Attributes toldOrAsked(CachedFile file) {
+    Attributes told = file.told();
+    return told != null ? told : file.toldOr(fileSystem.attributes(file.inode));
   }
 
   /**
@@ -155,14 +162,12 @@ final class Revalidation {
    * @return false if the size could not be corrected
    */
   boolean shorten(CachedFile file, OpenFile reader, int thread) {
-    Attributes told = file.told();
+    Attributes told = toldOrAsked(file);
     boolean[] done = {false};
-    if (told != null) {
-      file.shortenings.incrementAndGet();
-      boolean unused =
-          withInode(file, thread, inode -> done[0] = awaitImposed(file, inode, reader, told));
-      file.shortenings.incrementAndGet();
-    }
+    file.shortenings.incrementAndGet();
+    boolean unused =
+        withInode(file, thread, inode -> done[0] = awaitImposed(file, inode, reader, told));
+    file.shortenings.incrementAndGet();
     return done[0];
   }
 
