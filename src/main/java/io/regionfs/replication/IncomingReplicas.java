@@ -74,10 +74,18 @@ public final class IncomingReplicas {
   public void makeBackup(InodeId inode, long number, NodeId primary) {
     LentRegion stale = memory.findOrNull(inode);
     BackupReplicas held = memory.heldCopies();
+    BackupReplicas.Held seen = held.all().get(inode);
     if (stale != null || held.isOfAnother(inode, primary) || held.isCandidate(inode)) {
       requirePrimary(inode, primary);
     }
-    memory.makeBackup(inode, number, primary, stale);
+    boolean unused =
+        held.unlessReplaced(
+            inode,
+            seen,
+            () -> {
+              memory.makeBackup(inode, number, primary, stale);
+              return true;
+            });
     replicator.watch();
   }
 
@@ -110,9 +118,11 @@ public final class IncomingReplicas {
 
   /** As {@link BackupReplicas#adopt}. */
   public CopyAdopted adoptBackup(InodeId inode, long number, NodeId primary, long size) {
+    BackupReplicas held = memory.heldCopies();
+    BackupReplicas.Held seen = held.all().get(inode);
     requirePrimary(inode, primary);
     replicator.watch();
-    return memory.heldCopies().adopt(inode, number, primary, size);
+    return held.unlessReplaced(inode, seen, () -> held.adopt(inode, number, primary, size));
   }
 
   /**

@@ -86,6 +86,25 @@ public final class BackupReplicas {
   }
 
   /**
+   * Runs a primary's call that has waited for the service. That primary may have given up
+   * meanwhile, and a newer copy may be in sync.
+   *
+   * @param seen the copy before the wait; null: there was none
+   * @throws FsException EAGAIN if the copy is not what it was
+   */
+  public <T> T unlessReplaced(InodeId inode, @Nullable Held seen, Supplier<T> change) {
+    return underLock(
+        () -> {
+          Held now = copies.get(inode);
+          if (now != null && !now.equals(seen)) {
+            throw new FsException(
+                Errno.EAGAIN, "the copy of region " + inode + " has just changed");
+          }
+          return change.get();
+        });
+  }
+
+  /**
    * @throws FsException EIO if there is no copy with this number
    */
   public LentRegion find(InodeId inode, long number) {

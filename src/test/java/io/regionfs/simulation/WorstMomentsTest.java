@@ -8,6 +8,8 @@ import io.regionfs.model.AttributeChange;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
+import io.regionfs.replication.IncomingReplicas;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -457,6 +459,50 @@ class WorstMomentsTest {
       assertThat(other.read(read, 64 << 10, 16)).containsExactly(1);
     }
     assertThat(slow.files().attributes(file).size()).isEqualTo((64 << 10) + 8);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aCallThatHasWaitedForTheServiceLeavesANewerCopyAlone(boolean adopts) {
+    List<NodeHost.Node> nodes = start(2);
+    Program writer = new Program(nodes.get(0));
+    NodeHost backup = cluster.nodes.get(1);
+    NodeId home = cluster.nodes.get(0).id();
+    InodeId file = makeFile(writer.node, directory(writer.node, "replicas", "2"));
+    IncomingReplicas incoming = backup.node().core().home().replicator().incoming();
+    try (OpenFile open = open(writer.node, file)) {
+      backup.lent().makeBackup(file, 5, backup.id(), null); // as of a former primary
+      int[] questions = {0};
+      Runnable answer =
+          cluster.network.hold(
+              call ->
+                  call.from().equals(backup.name)
+                      && call.request().getQuery().getAttributesOf() == file.value()
+                      && questions[0]++ == 0);
+      var late =
+          cluster.inBackground(
+              () ->
+                  catchThrowableOfType(
+                      FsException.class,
+                      () -> {
+                        if (adopts) {
+                          var unused = incoming.adoptBackup(file, 7, home, 0);
+                        } else {
+                          incoming.makeBackup(file, 7, home);
+                        }
+                      }));
+      cluster.await(() -> questions[0] > 0, () -> "the service is not asked");
+      writer.write(open, 0, 8, 1, false);
+      cluster.await(
+          () -> !cluster.consensus.layoutOf(file).part(0).inSync().isEmpty(),
+          () -> "no new copy is made");
+      answer.run();
+      assertThat(cluster.join(late)).hasMessageContaining("EAGAIN");
+    }
+    cluster.nodes.get(0).kill();
+    try (OpenFile open = open(backup.node(), file)) {
+      assertThat(new Program(backup.node()).read(open, 0, 8)).containsExactly(1);
+    }
   }
 
   private static void removeForEver(NodeHost.Node node, InodeId directory) {
