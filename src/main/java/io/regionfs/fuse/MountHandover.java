@@ -79,6 +79,7 @@ public final class MountHandover {
    */
   TransferBuffer prepared(TransferBuffer buffer) {
     if (cacheTime != null) {
+      PageTables.keepWritable(buffer.address(), buffer.capacity());
       PageTables.populateForWriting(buffer.address(), buffer.capacity());
     }
     return buffer;

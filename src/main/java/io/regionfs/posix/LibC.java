@@ -42,6 +42,7 @@ public interface LibC {
   int MAP_FIXED = 0x10;
   int MAP_ANONYMOUS = 0x20;
   int MAP_NORESERVE = 0x4000;
+  int MADV_DONTFORK = 10;
   int MADV_POPULATE_READ = 22;
   int MADV_POPULATE_WRITE = 23;
   int FALLOC_FL_KEEP_SIZE = 1;

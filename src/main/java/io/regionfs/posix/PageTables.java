@@ -17,6 +17,13 @@ public final class PageTables {
     populate(address, bytes, LibC.MADV_POPULATE_WRITE);
   }
 
+  /**
+   * Hides a mapping from child processes. After fork(2) the next write to each page would fault.
+   */
+  public static void keepWritable(long address, long bytes) {
+    int unused = LibC.INSTANCE.madvise(address, bytes, LibC.MADV_DONTFORK);
+  }
+
   private static void populate(long address, long bytes, int advice) {
     long start = address & -PAGE_BYTES;
     int unused = LibC.INSTANCE.madvise(start, address + bytes - start, advice);

@@ -83,6 +83,15 @@ class RestartIT {
     mounts.discard(mnt).succeeded();
   }
 
+  /** Java 25 starts the watchdog by fork(2). A killed process cannot resolve a page fault. */
+  @Test
+  void aForkDoesNotWriteProtectTheBuffersOfRequests() throws Exception {
+    mounts.mount(mnt, "-o", "restart").succeeded();
+    assertThat(Files.readString(Path.of("/proc/" + mounts.node(mnt).pid() + "/smaps")))
+        .containsPattern("VmFlags: rd wr .* dc ");
+    mounts.discard(mnt).succeeded();
+  }
+
   @Test
   void aNodeIsRestartedAfterItsJavaWasReplaced(@TempDir Path directory) throws Exception {
     // Java finds its home by the real paths of these files. All others can be links.
