@@ -14,8 +14,8 @@ import java.util.function.Supplier;
 /**
  * The calls that are changing regions. The end of a connection stops its calls that have not begun.
  * One that has begun may still wait for a lock, and would then overwrite later writes. So its
- * caller cannot attach to the region again, to repeat the write, before that call has ended. Safe
- * for use by many threads.
+ * caller can neither attach to the region again, to repeat the write, nor change it by another call
+ * before that call has ended. Safe for use by many threads.
  */
 final class RunningChanges {
   private record Change(RpcResponder responder, Request request) {
@@ -45,8 +45,21 @@ final class RunningChanges {
    */
   void admit(Request request) {
     HomeCall call = request.getHome();
+    boolean leadsToChange =
+        switch (call.getCallCase()) {
+          case ATTACH,
+              APPEND,
+              RESERVE_APPEND,
+              COPY_FROM,
+              COPY_FROM_HOME,
+              TRUNCATE,
+              ALLOCATE,
+              CHANGE_WORD ->
+              true;
+          default -> false; // the others follow one of these
+        };
     // The earlier call may be waiting for the end of a write under a lease.
-    if (!call.hasAttach() || call.getWriteLease() != 0) {
+    if (!leadsToChange || call.getWriteLease() != 0) {
       return;
     }
     for (Change change : running) {

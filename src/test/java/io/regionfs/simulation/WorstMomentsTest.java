@@ -3,6 +3,7 @@ package io.regionfs.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import io.regionfs.data.Region;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.FsException;
@@ -502,6 +503,33 @@ class WorstMomentsTest {
     cluster.nodes.get(0).kill();
     try (OpenFile open = open(backup.node(), file)) {
       assertThat(new Program(backup.node()).read(open, 0, 8)).containsExactly(1);
+    }
+  }
+
+  @Test
+  void aTruncationIsHeldBackWhileTheHomeWorksOnAWriteOfTheNodesKilledProcess() {
+    NodeHost.Node home = start(2).get(0);
+    InodeId file = makeFile(home, directory(home, "replicas", "2"));
+    NodeHost writer = cluster.add(AMPLE_BYTES, "dirsync");
+    Program killed = new Program(writer.node());
+    OpenFile open = open(killed.node, file);
+    killed.write(open, 0, 8, 1, false);
+    Runnable release = cluster.network.hold(call -> call.request().getHome().getCopy() != 0);
+    writer.process().execute(() -> killed.write(open, 512 << 10, 8, 2, false));
+    cluster.pass(Duration.ofMillis(100));
+    writer.kill();
+    writer.start();
+    cluster.await(writer::isUp, () -> "the node does not start");
+    List<Network.Call> attempts =
+        cluster.network.record(call -> call.request().getHome().hasTruncate());
+    try (Region region =
+        writer.node().core().home().regions().open(file, cluster.consensus.layoutOf(file), false)) {
+      var cut = cluster.runInBackground(() -> region.truncate(8));
+      cluster.pass(Duration.ofMillis(500));
+      assertThat(attempts).as("refused, and not queued beside the write").hasSizeGreaterThan(1);
+      release.run();
+      var unused = cluster.join(cut);
+      assertThat(region.stat().size()).isEqualTo(8);
     }
   }
 
