@@ -140,6 +140,7 @@ final class FileTree {
           file,
           () -> {
             try (OpenFile opened = open(program, file, true)) {
+              syncIfNeeded(program);
               file.use(program, opened, true, 0);
             }
           });
@@ -208,6 +209,11 @@ final class FileTree {
   private void onCreated(Program program, SharedFile file, Attributes made) {
     file.inode = made.inode();
     file.tell(program, "created as " + made.inode() + " " + made.layout().parts());
+    syncIfNeeded(program);
+  }
+
+  /** Otherwise a loss of power may take a name, or the open that began to fill an empty file. */
+  private void syncIfNeeded(Program program) {
     if (features.needsSync()) {
       program.node.files().sync();
     }
@@ -228,6 +234,9 @@ final class FileTree {
       throws InterruptedException {
     long lostLeases = program.node.membership().lostLeases();
     try (opened) {
+      if (mayWrite) {
+        syncIfNeeded(program);
+      }
       // Calls of a burst follow each other so soon that a host gets a write lease.
       Duration longest = Duration.ofMillis(scheduler.oneOf(restMillis));
       int choice = scheduler.random.nextInt(SharedFile.CHOICES);
