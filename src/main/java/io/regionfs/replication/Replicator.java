@@ -415,8 +415,12 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     PrimaryReplica primary =
         new PrimaryReplica(inode, region, hosts, part.wanted(), PrimaryReplica.UNKNOWN_LEASE);
     primary.inherit(file.layout(), equal);
-beginning.run(inode, () -> {region.changes().order(primary);
-region.role().resume(primary::isChangedByThisThread);});
+    beginning.run(
+        inode,
+        () -> {
+          region.changes().order(primary);
+          region.role().resume(primary::isChangedByThisThread);
+        });
     keepLater(inode, part.wanted());
     logged(() -> checkPrimary(inode));
     if (equal) {
