@@ -80,30 +80,35 @@ final class ReplyPoster {
   }
 
   void answerRead(@Nullable SoftMemoryRegion region, long address, int bytes, boolean pages) {
-    Response response = answer(Wire.READ_DATA);
-    if (response != null) {
-      response.region = region;
-      response.address = address;
-      response.bytes = bytes;
-      response.pages = pages;
-    }
+    answer(Wire.READ_DATA, 0, region, address, bytes, pages);
   }
 
   void answerAtomic(long old) {
-    Response response = answer(Wire.ATOMIC_RESULT);
-    if (response != null) {
-      response.value = old;
-    }
+    answer(Wire.ATOMIC_RESULT, old, null, 0, 0, false);
   }
 
-  private @Nullable Response answer(int type) {
+  /**
+   * Another thread may send the answer as soon as the lock is free, so it must be whole by then.
+   */
+  private void answer(
+      int type,
+      long value,
+      @Nullable SoftMemoryRegion region,
+      long address,
+      int bytes,
+      boolean pages) {
     transmit.lock();
     try {
       if (!transmitter.responses.hasRoom()) {
         refuse(WcStatus.REM_INV_REQ_ERR);
-        return null;
+        return;
       }
-      return transmitter.responses.add(type, transmitter.nextStamp());
+      Response response = transmitter.responses.add(type, transmitter.nextStamp());
+      response.value = value;
+      response.region = region;
+      response.address = address;
+      response.bytes = bytes;
+      response.pages = pages;
     } finally {
       transmit.unlock();
     }
