@@ -6,6 +6,7 @@ import io.regionfs.proto.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -13,11 +14,11 @@ import org.jspecify.annotations.Nullable;
 final class ElectedLog implements ReplicatedLog {
   private final Replica replica;
   private final List<Consumer<Leadership>> listeners = new ArrayList<>();
-  private final List<Runnable> waiting = new ArrayList<>();
+  private final List<Runnable> waiting = new CopyOnWriteArrayList<>();
   private volatile Leadership leadership = new Leadership(false, 0, "");
-  private @Nullable RuntimeException failure;
-  private boolean applies = true;
-  private boolean appliesBeforeFailing;
+  private volatile @Nullable RuntimeException failure;
+  private volatile boolean applies = true;
+  private volatile boolean appliesBeforeFailing;
 
   ElectedLog(Replica replica) {
     this.replica = replica;
@@ -45,7 +46,7 @@ final class ElectedLog implements ReplicatedLog {
 
   void applyAll() {
     List<Runnable> now = List.copyOf(waiting);
-    waiting.clear();
+    waiting.removeAll(now);
     now.forEach(Runnable::run);
   }
 

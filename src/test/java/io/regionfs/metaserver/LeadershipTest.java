@@ -18,8 +18,8 @@ import io.regionfs.proto.Request;
 import io.regionfs.proto.Time;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
 /** What a service says and keeps as its replica begins and ceases to lead. */
@@ -178,9 +178,9 @@ class LeadershipTest extends ServiceFixture<ElectedLog> {
   @Test
   void anotherProtocolVersionIsRefusedWithBothVersions() {
     log.elect(true, 1, "here");
-    List<Reply> replies = new ArrayList<>();
+    List<Reply> replies = new CopyOnWriteArrayList<>();
     service.handle(rootAttributes().setVersion(7).build(), replies::add);
-    assertThat(replies.get(0).getErrno()).isEqualTo(Errno.EPROTONOSUPPORT.code());
-    assertThat(replies.get(0).getDetail()).contains("version 7").contains("version 1");
+    assertThat(answer(replies).getErrno()).isEqualTo(Errno.EPROTONOSUPPORT.code());
+    assertThat(answer(replies).getDetail()).contains("version 7").contains("version 1");
   }
 }

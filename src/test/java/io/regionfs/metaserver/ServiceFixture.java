@@ -26,6 +26,7 @@ import org.junit.jupiter.api.BeforeEach;
 abstract class ServiceFixture<L extends ReplicatedLog> {
   static final Duration LEASE = Duration.ofSeconds(10);
   private static final long CLIENT = 5;
+  private static final int LONGEST_CHAIN_OF_EVENTS = 8;
 
   final ManualEnvironment time =
       new ManualEnvironment() {
@@ -89,6 +90,7 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
   List<Reply> send(Request.Builder request) {
     List<Reply> replies = new CopyOnWriteArrayList<>();
     service.handle(request.setClientId(CLIENT).build(), replies::add);
+    awaitEarlierEvents();
     return replies;
   }
 
@@ -96,7 +98,16 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
     return answer(send(request));
   }
 
+  /**
+   * Another thread may have the loop. Each ping comes after the events that the last ones added.
+   */
   private void awaitEarlierEvents() {
+    for (int i = 0; i < LONGEST_CHAIN_OF_EVENTS; i++) {
+      ping();
+    }
+  }
+
+  private void ping() {
     CompletableFuture<Reply> reply = new CompletableFuture<>();
     service.handle(
         Request.newBuilder().setPing(Ping.getDefaultInstance()).build(), reply::complete);

@@ -9,9 +9,12 @@ import io.regionfs.metaserver.state.Tree;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
+import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.threads.SystemEnvironment;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
 class ServiceMetricsTest {
@@ -24,6 +27,12 @@ class ServiceMetricsTest {
 
   private double gauge(String name) {
     return registry.get("regionfs.meta." + name).gauge().value();
+  }
+
+  private static void call(MetadataService service, Request.Builder request) {
+    List<Reply> replies = new CopyOnWriteArrayList<>();
+    service.handle(request.build(), replies::add);
+    var unused = ServiceFixture.done(replies);
   }
 
   @Test
@@ -46,10 +55,9 @@ class ServiceMetricsTest {
       Operation.Builder create =
           Operation.newBuilder().setCreate(Tree.creation(ROOT, "d", FileType.FILE_TYPE_DIRECTORY));
       Request.Builder request = Request.newBuilder().setClientId(5).setVersion(1);
-      service.handle(request.setSequence(1).setOperation(create).build(), reply -> {});
+      call(service, request.setSequence(1).setOperation(create));
       for (int i = 0; i < 3; i++) {
-        service.handle(
-            request.setQuery(Query.newBuilder().setAttributesOf(ROOT)).build(), reply -> {});
+        call(service, request.setQuery(Query.newBuilder().setAttributesOf(ROOT)));
       }
     }
     assertThat(calls("create")).isEqualTo(1);
