@@ -173,7 +173,10 @@ class FuseLifecycleIT extends FuseMountFixture {
   @Test
   void unmountingFromOutsideEndsIt() throws Exception {
     shell.sh("echo a > a");
-    new MountShell(Path.of("/")).sh("fusermount -u " + directory);
+    // Over io_uring, each new thread keeps the mount busy with one request of its own.
+    await(
+        "the mount is idle and unmounted",
+        () -> new MountShell(Path.of("/")).run("fusermount -u " + directory).status() == 0);
     mount.ended().get(SECONDS, TimeUnit.SECONDS);
     mount.awaitEnd();
     assertThat(directory).isEmptyDirectory();
