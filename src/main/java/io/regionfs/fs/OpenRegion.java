@@ -186,9 +186,8 @@ final class OpenRegion {
   void beginSession(Attributes before) {
     learn(before);
     noEarlierThan(before.ctime());
-    if (untouched && region == null) {
-      unwritten = statOf(before);
-    }
+    // After a lost lease, others may have written what this node was the first to open.
+    unwritten = untouched && region == null ? statOf(before) : null;
     makeIfFirst();
   }
 

@@ -176,7 +176,9 @@ final class Migration {
     primary = source;
     long size = sync(source);
     if (promotes) {
-      replicator.failover().takeOver(inode, () -> promote(source));
+      // First: under a later version, another backup may have replaced the candidate.
+      long version = homes.attributes(inode).layout().version();
+      replicator.failover().takeOver(inode, () -> promote(source, version));
     } else {
       var unused = ask(source, step(HandOverStep.HAND_OVER_STEP_DROP).setFrom(from.value()));
     }
@@ -200,8 +202,7 @@ final class Migration {
   }
 
   /** Returns the final size and times at the former primary. */
-  private RegionStat promote(NodeId source) {
-    long version = homes.attributes(inode).layout().version();
+  private RegionStat promote(NodeId source, long version) {
     return Messages.regionStat(
         ask(source, step(HandOverStep.HAND_OVER_STEP_PROMOTE).setLayoutVersion(version)).getStat());
   }

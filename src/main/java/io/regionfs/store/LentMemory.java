@@ -375,10 +375,12 @@ public final class LentMemory implements Regions {
     // A copy has the same file as a region would.
     return held.underLock(
         () -> {
-          long left = departures.getOrDefault(inode, NotPrimaryException.UNKNOWN);
+          Long left = departures.get(inode);
           boolean outdated =
-              left != NotPrimaryException.UNKNOWN
-                  && (layoutVersion < left || layoutVersion == ANY_LAYOUT);
+              left != null
+                  && (left == NotPrimaryException.UNKNOWN
+                      || layoutVersion < left
+                      || layoutVersion == ANY_LAYOUT);
           return held.has(inode) || outdated
               ? find(inode)
               : regions.computeIfAbsent(inode, this::newRegion);

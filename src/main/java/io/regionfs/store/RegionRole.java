@@ -58,12 +58,13 @@ public final class RegionRole {
    * From SOLE to PRIMARY. Other hosts have to ask again before they write.
    *
    * @param mayChange whether the thread that asks may change the region
-   * @return false if programs of this host use the file through the kernel
+   * @return false if programs of this host use the file through the kernel, or if its role has
+   *     changed
    */
   public boolean beginBackups(BooleanSupplier mayChange) {
     lock.exclusive();
     try {
-      if (lentSlot.direct() != null) {
+      if (lentSlot.direct() != null || !is(Role.SOLE)) {
         return false;
       }
       memory.closeWritableExposures();
