@@ -1,31 +1,30 @@
 package io.regionfs.delegation;
 
+import io.regionfs.metaserver.state.AcquisitionChoice;
 import io.regionfs.metaserver.state.DelegatedNamespace;
 import io.regionfs.model.FsException;
-import io.regionfs.proto.Acquire;
+import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Operation;
 import io.regionfs.threads.Environment;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gets existing directories that this node is changing, one at a time. A directory is acquired by
- * one call, and its contents are fetched by another. A part of the {@link DelegationState}.
+ * Gets existing inodes that this node is changing, by one request at a time. One call acquires
+ * them, and further calls fetch their records. A part of the {@link DelegationState}.
  *
  * <pre>
- * none    → asking   a command changes a directory, and {@link AskingTimes} says that it is time
- * asking  → none     the contents have arrived, or the service keeps the directory
- * asking  → spoiled  the lease ends; or an unknown inode is recalled, which may be in the directory
- * spoiled → none     the answer has arrived, and the directory is returned unused
- * either  → none     a call has failed; if the node may have the directory, it is returned unused
+ * none   → asking  a command lacks an inode, and {@link DirectoryUse} says that it is time
+ * asking → none    the records have arrived, or the service keeps the inodes
+ * asking → none    the journal's epoch has ended meanwhile: the inodes are returned unused
+ * asking → none    a call has failed; what the node may have got is returned when it is recalled
  * </pre>
  */
 final class Acquisitions {
@@ -40,35 +39,43 @@ final class Acquisitions {
   /** When to ask a service again whose disk is full. */
   private static final long FULL_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  /** As with read-ahead, each request that soon follows another one asks for more. */
+  private static final int FIRST_INODES = 64;
+
+  private static final int GROWTH = 8;
+  private static final long SOON_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  /** Fetching so many names costs about as much as a few changes at the service. */
+  private static final int NAMES_PER_CHANGE = 2_000;
+
+  /** About a sixteenth of the heap. */
+  private static final long MOST_NAMES =
+      Math.min(1_000_000, Runtime.getRuntime().maxMemory() >> 12);
+
+  final DirectoryUse use = new DirectoryUse();
+
   private final Environment environment;
-  private final int node;
+
   private final JournalState journal;
   private final KnownParents parents;
-  private final AskingTimes times;
 
-  /** Null if no directory is being acquired. */
-  private volatile @Nullable Acquire asking;
+  /** Null if nothing is being acquired. */
+  private volatile @Nullable AcquireInodes asking;
 
-  private boolean spoiled;
+  private int mostInodes = FIRST_INODES;
+  private long lastAcquired;
 
   /** No existing directory is asked for before this time, by {@link Environment#nanos}. */
   private long noneBefore;
 
-  /**
-   * @param pause as in {@link AskingTimes}
-   */
-  Acquisitions(
-      Environment environment,
-      int node,
-      JournalState journal,
-      KnownParents parents,
-      Duration pause) {
+  Acquisitions(Environment environment, JournalState journal, KnownParents parents) {
+
     this.environment = environment;
     this.noneBefore = environment.nanos();
-    this.node = node;
+
     this.journal = journal;
     this.parents = parents;
-    this.times = new AskingTimes(pause);
+    this.lastAcquired = noneBefore;
   }
 
   /** Any thread may ask at any time. */
@@ -76,23 +83,13 @@ final class Acquisitions {
     return asking != null;
   }
 
-  /** Has the directory that is being acquired returned unused. Returns false if there is none. */
-  boolean spoil() {
-    spoiled = isInProgress();
-    return spoiled;
-  }
-
-  /** This node has returned directories for a command of its own. */
-  void onReturned(Set<Long> directories) {
-    times.returned(directories, environment.nanos());
-  }
-
-  /** This node changes directories of the service. Returns those that it should ask for. */
-  Deque<Long> onChange(DelegatedNamespace names, Operation operation) {
-    long now = environment.nanos();
+  /** This node lacks inodes for a command. Returns the directories in which it should ask. */
+  Deque<Long> onMiss(DelegatedNamespace names, Operation operation) {
+    List<Long> directories = parents.changedBy(operation);
+    boolean hasAll = names.knowsAll(directories);
     Deque<Long> due = new ArrayDeque<>();
-    for (long directory : parents.changedBy(operation)) {
-      if (!names.knows(directory) && times.onChange(directory, now)) {
+    for (long directory : directories) {
+      if ((hasAll || !names.knows(directory)) && use.onMiss(directory, environment.nanos())) {
         due.add(directory);
       }
     }
@@ -107,39 +104,48 @@ final class Acquisitions {
   }
 
   /** {@link #onAnswer} or {@link #onFailure} follows. */
-  Step begin(long directory) {
-    Acquire request =
-        Acquire.newBuilder()
-            .setNode(node)
-            .setJournal(journal.id())
+  Step begin(long directory, List<Long> lacking) {
+    long now = environment.nanos();
+    int changes = use.missed(directory, now);
+    mostInodes = now - lastAcquired < SOON_NANOS ? mostInodes : FIRST_INODES;
+    AcquireInodes request =
+        AcquireInodes.newBuilder()
+            .setHolder(journal.epoch())
             .setDirectory(directory)
+            .addAllInodes(lacking)
+            .setMostInodes(mostInodes)
+            .setMostNames((int) Math.min(MOST_NAMES, (long) changes * NAMES_PER_CHANGE))
             .setReplicatesJournal(journal.replicated.isAvailable())
-            .setTakesAllowances(true)
-            .setKnowsSeals(true)
+            .setTakesVital(changes >= DirectoryUse.WORTHWHILE && journal.replicated.isAvailable())
             .build();
     asking = request;
-    spoiled = false;
-    return new Step.AcquireDirectory(request);
+    return new Step.Acquire(request);
   }
 
-  private Acquire end() {
-    Acquire asked = Objects.requireNonNull(asking);
+  private AcquireInodes end() {
+    AcquireInodes asked = Objects.requireNonNull(asking);
     asking = null;
     return asked;
   }
 
-  /** Returns whether the node has the directory now. */
+  /** Returns whether the node has the inodes now. */
   boolean onAnswer(Acquired answer) {
-    Acquire asked = end();
-    if (answer.getDirectory() == 0) {
-      long pause = TimeUnit.MILLISECONDS.toNanos(answer.getPauseMillis());
-      times.refused(asked.getDirectory(), pause, environment.nanos());
-    } else if (spoiled || asked.getJournal() != journal.id() || journal.isClosed()) {
-      journal.returnUnused(asked.getDirectory());
-    } else {
-      return true;
+    AcquireInodes asked = end();
+    long now = environment.nanos();
+    if (answer.getInodesCount() == 0) {
+      use.onRefused(
+          asked.getDirectory(), TimeUnit.MILLISECONDS.toNanos(answer.getPauseMillis()), now);
+      return false;
     }
-    return false;
+    if (!journal.isIn(asked.getHolder())) {
+      journal.returnUnused(answer.getInodesList());
+      return false;
+    }
+    use.onAcquired(asked.getDirectory(), now);
+
+    mostInodes = Math.min(AcquisitionChoice.MOST_INODES, GROWTH * mostInodes);
+    lastAcquired = now;
+    return true;
   }
 
   /** Throws the failure if the command that waits would fail in the same way. */
@@ -150,13 +156,10 @@ final class Acquisitions {
       throw failure;
     }
     switch (refusal.errno()) {
-      case ENOSPC -> times.refused(directory, FULL_PAUSE_NANOS, environment.nanos());
+      case ENOSPC -> use.onRefused(directory, FULL_PAUSE_NANOS, environment.nanos());
       case EINVAL -> noneBefore = environment.nanos() + UNKNOWN_PAUSE_NANOS;
-      case EINTR, ETIMEDOUT, ENOTCONN -> {
-        journal.returnUnused(directory);
-        throw failure;
-      }
-      default -> journal.returnUnused(directory);
+      case EINTR, ETIMEDOUT, ENOTCONN -> throw failure;
+      default -> use.onRefused(directory, 0, environment.nanos());
     }
   }
 

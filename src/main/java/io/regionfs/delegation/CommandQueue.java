@@ -7,14 +7,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The commands that the metadata service has not committed yet, and the directories that are to be
+ * The commands that the metadata service has not committed yet, and the inodes that are to be
  * returned after them, in their order. Not safe for use by several threads.
  */
 final class CommandQueue {
   /** So a batch and its envelope fit one message of the service. */
   static final int BATCH_BYTES = 24 << 10;
 
-  private static final int BYTES_PER_DIRECTORY = 10;
+  private static final int BYTES_PER_INODE = 10;
 
   private final ArrayDeque<Entry> entries = new ArrayDeque<>();
   private int bytes;
@@ -27,12 +27,12 @@ final class CommandQueue {
   private int batched;
 
   /**
-   * @param command null: the entry returns a directory
+   * @param command null: the entry returns an inode
    * @param since when it was added, by the monotonic clock
    */
-  private record Entry(@Nullable Command command, long directory, long since) {
+  private record Entry(@Nullable Command command, long inode, long since) {
     int bytes() {
-      return command == null ? BYTES_PER_DIRECTORY : command.getSerializedSize();
+      return command == null ? BYTES_PER_INODE : command.getSerializedSize();
     }
   }
 
@@ -47,9 +47,9 @@ final class CommandQueue {
     add(new Entry(command, 0, now));
   }
 
-  void addReturned(List<Long> directories, long now) {
-    returns += directories.size();
-    directories.forEach(directory -> add(new Entry(null, directory, now)));
+  void addReturned(List<Long> inodes, long now) {
+    returns += inodes.size();
+    inodes.forEach(inode -> add(new Entry(null, inode, now)));
   }
 
   private void add(Entry entry) {
@@ -65,7 +65,7 @@ final class CommandQueue {
     return commands;
   }
 
-  /** Whether there are directories whose return is not committed yet. */
+  /** Whether there are inodes whose return is not committed yet. */
   boolean returnsAny() {
     return returns > 0;
   }
@@ -86,8 +86,8 @@ final class CommandQueue {
   }
 
   /**
-   * Adds the first entries to a message: commands, and the directories returned right after them.
-   * They stay here until {@link #end}.
+   * Adds the first entries to a message: commands, and the inodes returned right after them. They
+   * stay here until {@link #end}.
    */
   void batch(Delegated.Builder batch) {
     batch.setFirst(committed + 1);
@@ -96,11 +96,11 @@ final class CommandQueue {
     for (Entry entry : entries) {
       size += entry.bytes();
       boolean fits = size <= BATCH_BYTES || batched == 0;
-      if (!fits || (entry.command != null && batch.getReturnedCount() > 0)) {
+      if (!fits || (entry.command != null && batch.getReturnedInodesCount() > 0)) {
         break;
       }
       if (entry.command == null) {
-        batch.addReturned(entry.directory);
+        batch.addReturnedInodes(entry.inode);
       } else {
         batch.addCommands(entry.command);
       }

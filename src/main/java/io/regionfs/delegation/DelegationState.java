@@ -4,17 +4,20 @@ import io.regionfs.meta.CommandProgress;
 import io.regionfs.meta.DelegatedDirectories.Client;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.DelegatedNamespace;
+import io.regionfs.metaserver.state.Footprint;
 import io.regionfs.metaserver.state.NamedInodes;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RequestProgress;
+import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.FileLock;
+import io.regionfs.proto.Forwarded;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
@@ -23,24 +26,25 @@ import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SnapshotInode;
 import io.regionfs.threads.Environment;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The directories that are delegated to this node. Only {@link DelegationEvents} change this state.
- * An event makes no call and no transfer, and does not wait: it returns that as a {@link Step}.
+ * The inodes that are delegated to this node. Only {@link DelegationEvents} change this state. An
+ * event makes no call and no transfer, and does not wait: it returns that as a {@link Step}.
  *
- * <p>A directory:
+ * <p>An inode:
  *
  * <pre>
  * the service's → held           this node has made it, or {@link Acquisitions} has got it
- * held          → leaving        a recall; a command that only the service can decide; a full heap
+ * held          → frozen         a directory whose names a forwarded command changes
+ * frozen        → held           the reply has arrived
+ * either        → leaving        a recall; looks of others; a command for the service; a full heap
  * leaving       → returning      the kernel has dropped what it has cached, and caches no more
  * returning     → the service's  the commands before the return are committed, and the return
  * any           → the service's  the service has closed the journal: see {@link RefusedJournal}
@@ -49,15 +53,19 @@ import org.slf4j.LoggerFactory;
  * <p>The rules:
  *
  * <ul>
+ *   <li>The node applies a command if it holds its whole {@link Footprint}. Otherwise it forwards
+ *       the command behind its journal. It keeps the directories of the changed names, and returns
+ *       the rest of the footprint.
+ *   <li>A directory leaves with the files in it.
  *   <li>While the {@linkplain JournalState journal} is idle, the service may give the directories
  *       to others when the node's lease ends. So the first command after a rest waits until the
  *       journal is active, and queries need the lease.
  *   <li>Otherwise the directories wait for the node for minutes, so commands return at once.
  *   <li>Directories with replicated files are changed only while other hosts have the journal too:
  *       see {@link ReplicatedJournal}. Queries then need the lease.
- *   <li>While a directory is returning, this node sends no command of its own that could need it.
+ *   <li>While an inode is returning, this node sends no command of its own that could need it.
  *   <li>Opening a file for reading is no command. It becomes one before the file can lose a name,
- *       and before its directory is returned.
+ *       and before it is returned.
  *   <li>The bytes of a file may be at another host: see {@link DistantFiles}.
  * </ul>
  */
@@ -69,6 +77,7 @@ final class DelegationState {
   final JournalState journal;
   final LocalQuotas quotas;
   final Acquisitions acquisitions;
+  final VitalDirectories vital = new VitalDirectories();
 
   private final Environment environment;
   private final Client client;
@@ -78,13 +87,9 @@ final class DelegationState {
   private final ServiceClock clock;
   private final PendingReturns returning = new PendingReturns();
   private final TreeWalks walks = new TreeWalks();
+  private final FrozenDirectories frozen;
+  private final DirectoryUse use;
   private DelegatedNamespace names;
-
-  /**
-   * Directories that were recalled before this node heard that it has them, or that an earlier
-   * process of the node had.
-   */
-  private final Set<Long> unknown = new HashSet<>();
 
   /** For how many returns the kernel is dropping inodes. */
   private int leaving;
@@ -103,6 +108,8 @@ final class DelegationState {
     this.node = node;
     this.journal = journal;
     this.acquisitions = acquisitions;
+    this.frozen = new FrozenDirectories(journal);
+    this.use = acquisitions.use;
     this.regions = regions;
     this.heap = heap;
     this.quotas = new LocalQuotas(journal);
@@ -120,7 +127,10 @@ final class DelegationState {
   }
 
   boolean mayCache(InodeId inode) {
-    return leaving == 0 && !journal.isSuspended() && names.isLeased(inode.value());
+    return leaving == 0
+        && !frozen.contains(inode.value())
+        && !journal.isSuspended()
+        && names.isLeased(inode.value());
   }
 
   boolean isLimited(InodeId file) {
@@ -137,22 +147,21 @@ final class DelegationState {
     if (!journal.isSuspended() && takesMore()) {
       directory
           .setReplicatesJournal(journal.replicated.isAvailable())
-          .setDelegateTo(node)
-          .setJournal(journal.id())
+          .setHolder(journal.epoch())
           .setTakesAllowances(true)
           .setKnowsSeals(true);
     }
   }
 
   void onCreated(Create asked, @Nullable SnapshotInode directory) {
-    boolean current = asked.getJournal() == journal.id() && !journal.isClosed();
+    boolean current = journal.isIn(asked.getHolder());
     if (directory == null) {
       boolean unused = !any && !journal.returnsAny() && !journal.ledger.isReserved();
       if (current && unused && !acquisitions.isInProgress()) {
         journal.renew();
       }
-    } else if (unknown.remove(directory.getId()) || !current) {
-      journal.returnUnused(directory.getId());
+    } else if (!current) {
+      journal.returnUnused(List.of(directory.getId()));
     } else {
       names.add(directory);
       any = true;
@@ -160,12 +169,13 @@ final class DelegationState {
     }
   }
 
-  /**
-   * @param part null: the service keeps the directory
-   */
-  void onAcquired(Acquired answer, @Nullable DelegatedPart part, long callNanos) {
-    if (acquisitions.onAnswer(answer) && part != null) {
+  void onAcquired(AcquireInodes request, Acquired answer, DelegatedPart part, long callNanos) {
+    if (acquisitions.onAnswer(answer)) {
       names.add(part);
+      names.noteNames(request.getDirectory());
+      if (names.isVital(request.getDirectory())) {
+        vital.onUse(environment.nanos());
+      }
       any = true;
       clock.heard(answer.getTime(), callNanos);
     }
@@ -174,7 +184,7 @@ final class DelegationState {
   // ---- queries and commands
 
   Step onQuery(Query query, Caller caller) {
-    if (journal.isSuspended()) {
+    if (journal.isSuspended() || frozen.contains(NamedInodes.of(query))) {
       return Step.WAIT;
     }
     boolean covered = names.covers(query);
@@ -189,21 +199,23 @@ final class DelegationState {
   }
 
   Step onCommand(Operation operation, Caller caller) {
-    if (journal.isSuspended()) {
+    List<Long> footprint = names.footprint(operation);
+    if (journal.isSuspended() || frozen.containsAny(footprint)) {
       return Step.WAIT;
     }
-    if (caller.refusedRoom || !names.covers(operation) || needsService(operation)) {
-      return stepBeforeService(operation, caller);
+    if (caller.refusedRoom
+        || footprint.isEmpty()
+        || !names.knowsAll(footprint)
+        || needsService(operation)) {
+      return stepBeforeService(operation, footprint, caller);
     }
     if (!quotas.hasRoomFor(names, operation)) {
       Step ask = quotas.askRoomFor(names, operation);
-      return ask != null ? ask : stepBeforeService(operation, caller);
+      return ask != null ? ask : stepBeforeService(operation, footprint, caller);
     }
-    int backups = Math.max(names.backups().ofNewFile(operation), names.backups().most());
-    if (!journal.replicated.suffices(backups)) {
-      // If no other host takes the journal, directories with replicated files go back.
-      Step open = journal.replicated.stepToOpen(backups);
-      return open != null ? open : beginReturn(names.backups().count(), true);
+    Step forBackups = stepForBackups(operation);
+    if (forBackups != null) {
+      return forBackups;
     }
     if (!journal.isActive()) {
       journal.askToActivate();
@@ -213,29 +225,84 @@ final class DelegationState {
       return Step.WAIT;
     }
     openForReaders(names.endangeredBy(operation));
+    noteUse(operation, footprint);
     return apply(operation);
+  }
+
+  /** Null if the journal has the backups that it needs. */
+  private @Nullable Step stepForBackups(Operation operation) {
+    if (vital.areToBeReturned(names, environment.nanos())) {
+      return beginReturn(names.vital());
+    }
+    int forFiles = Math.max(names.backups().ofNewFile(operation), names.backups().most());
+    int backups = Math.max(forFiles, vital.backups(names));
+    if (journal.replicated.suffices(backups)) {
+      return null;
+    }
+    // If no other host takes the journal, what needs one goes back.
+    Step open = journal.replicated.stepToOpen(backups);
+    return open != null
+        ? open
+        : beginReturn(forFiles > 0 ? names.backups().count() : names.vital());
+  }
+
+  private void noteUse(Operation operation, List<Long> footprint) {
+    if (JournalState.mayBeLost(operation)) {
+      return;
+    }
+    long now = environment.nanos();
+    long directory = names.directoryOf(footprint.get(0));
+    long target = operation.hasRename() ? operation.getRename().getNewParent() : directory;
+    use.onApplied(directory, now);
+    if (target != directory) {
+      use.onApplied(target, now);
+    }
+    if (names.isVital(directory) || names.isVital(target)) {
+      vital.onUse(now);
+    } else {
+      vital.onOtherCommand();
+    }
   }
 
   /** Whether the service has to decide although this node has all that the operation names. */
   private boolean needsService(Operation operation) {
-    return (operation.getCreate().getReplicas() > 1 && !journal.replicated.isAvailable())
+    return !names.isLocal(operation)
+        || (operation.getCreate().getReplicas() > 1 && !journal.replicated.isAvailable())
         || quotas.needsService(names, operation);
   }
 
   /** For an operation that this node cannot decide. An acquisition may change that. */
-  private Step stepBeforeService(Operation operation, Caller caller) {
+  private Step stepBeforeService(Operation operation, List<Long> footprint, Caller caller) {
+    List<Long> lacking = footprint.stream().filter(inode -> !names.knows(inode)).toList();
     if (caller.toAcquire == null) {
-      boolean helps = !names.covers(operation) && !needsService(operation);
-      caller.toAcquire = helps ? acquisitions.onChange(names, operation) : new ArrayDeque<>(0);
+      boolean helps = !lacking.isEmpty() && !needsService(operation);
+      caller.toAcquire = helps ? acquisitions.onMiss(names, operation) : new ArrayDeque<>(0);
     }
-    if (awaitsReturn(NamedInodes.of(operation))) {
+    if (awaitsReturn(footprint)) {
       return Step.WAIT;
     }
     if (!caller.toAcquire.isEmpty() && acquisitions.mayBegin() && takesMore()) {
-      return acquisitions.begin(caller.toAcquire.remove());
+      return acquisitions.begin(caller.toAcquire.remove(), lacking);
     }
-    List<Long> named = names.namedBy(operation);
-    return named.isEmpty() ? acquisitions.stepBeforeService(caller) : beginReturn(named, true);
+    List<Long> kept = Footprint.directories(operation).stream().filter(names::holds).toList();
+    List<Long> others =
+        footprint.stream().filter(inode -> names.holds(inode) && !kept.contains(inode)).toList();
+    if (!others.isEmpty()) {
+      return beginReturn(others);
+    }
+    Step step = acquisitions.stepBeforeService(caller);
+    return kept.isEmpty() || step instanceof Step.Wait ? step : frozen.freeze(kept);
+  }
+
+  /**
+   * @param reply null: the outcome is not known
+   */
+  Step onForwarded(Forwarded command, @Nullable Reply reply) {
+    List<Long> unknown = frozen.onOutcome(names, command, reply);
+    if (reply != null && reply.getForwarded().getInodesCount() > 0) {
+      clock.heard(reply.getForwarded().getInodes(0).getMtime(), 0);
+    }
+    return unknown.isEmpty() ? Step.NONE : beginReturn(unknown);
   }
 
   /**
@@ -281,6 +348,12 @@ final class DelegationState {
     boolean done = reply.getErrno() == 0;
     if (done) {
       quotas.charge(names, operation);
+      reply =
+          names.isEvictable(operation)
+              ? reply.toBuilder().setEvictable(client.evictable()).build()
+              : reply;
+    } else { // it has changed nothing, and may be too large to be sent
+      command = command.toBuilder().clearOperation().build();
     }
     Attributes made =
         done && operation.getCreate().getOpenForWrite() ? makeRegion(command, reply) : null;
@@ -302,7 +375,10 @@ final class DelegationState {
     Step.Transfer transfer = replicated.add(node, journal.id(), number, command, made, optional);
     safe &= optional || replicated.protectsCommands();
     // The end of this node's lease would free the file before a backup has sent its first name.
-    safe &= !operation.hasLink() || reply.getAttributes().getReplicas() < 2;
+    safe &=
+        !operation.hasLink()
+            || reply.getAttributes().getLinks() > 1
+            || reply.getAttributes().getReplicas() < 2;
     safe &= !DistantFiles.isMadeOrWritten(operation, reply, node);
     return new Step.Applied(
         DistantFiles.withoutRemovals(reply, node), journal.position(), safe, transfer);
@@ -331,67 +407,78 @@ final class DelegationState {
     return replicated;
   }
 
-  // ---- returning directories
+  // ---- returning inodes
 
   Step onRecall(List<Long> inodes, boolean forOthers) {
-    List<Long> held = new ArrayList<>();
-    boolean holdsOne = false;
+    returnUnknown(inodes);
+    List<Long> held = inodes.stream().filter(names::holds).toList();
+    return held.isEmpty() ? Step.NONE : beginReturn(forOthers ? withTreeWalk(held) : held);
+  }
+
+  /** Others ask about these inodes. Every path begins in the root, so it goes back at once. */
+  Step onLook(List<Long> inodes) {
+    if (!acquisitions.isInProgress()) {
+      returnUnknown(inodes);
+    }
+    Set<Long> unwanted = new LinkedHashSet<>();
     for (long inode : inodes) {
-      if (names.holds(inode)) {
-        holdsOne = true;
-        held.addAll(names.directoriesOf(inode));
-      } else if (!names.knows(inode) && !journal.returnsAny()) {
-        if (!acquisitions.spoil()) {
-          unknown.add(inode);
-        }
-        journal.returnUnused(inode);
+      long directory = names.directoryOf(inode);
+      if (names.holds(inode)
+          && (directory == InodeId.ROOT.value() || !use.onLook(directory, environment.nanos()))) {
+        unwanted.add(names.holds(directory) ? directory : inode);
       }
-      // Otherwise a command that removes the inode, or its return, is on its way.
     }
-    if (holdsOne && forOthers && inodes.size() == 1) {
-      held.addAll(walks.alsoNeeded(names, inodes.get(0), environment.nanos()));
+    return unwanted.isEmpty() ? Step.NONE : beginReturn(withTreeWalk(List.copyOf(unwanted)));
+  }
+
+  /**
+   * Returns what this node has not heard of, or an earlier process had. During a return, the inodes
+   * are probably among those that are on their way.
+   */
+  private void returnUnknown(List<Long> inodes) {
+    List<Long> unknown = inodes.stream().filter(inode -> !names.knows(inode)).toList();
+    if (!unknown.isEmpty() && !journal.returnsAny()) {
+      journal.endEpoch();
+      journal.returnUnused(unknown);
     }
-    return holdsOne ? beginReturn(held, false) : Step.NONE;
+  }
+
+  private List<Long> withTreeWalk(List<Long> needed) {
+    long now = environment.nanos();
+    Stream<Long> next =
+        walks.alsoNeeded(names, needed.get(needed.size() - 1), now).stream()
+            .filter(directory -> !use.isBusy(directory, now));
+    return Stream.concat(needed.stream(), next).toList();
   }
 
   Step beginReturnOfAll() {
-    List<Long> directories = names.directories();
-    return directories.isEmpty() ? Step.NONE : beginReturn(directories, false);
+    return names.count() == 0 ? Step.NONE : beginReturn(names.all());
   }
 
-  /** {@link #onDropped} follows. Commands go on in the directories until then. */
-  private Step beginReturn(List<Long> directories, boolean forCommand) {
-    List<Long> inodes = names.leavingWith(withAncestors(directories));
+  /** {@link #onDropped} follows. Commands go on until then. */
+  private Step beginReturn(List<Long> inodes) {
     leaving++;
-    return new Step.Return(directories, inodes.stream().map(InodeId::new).toList(), forCommand);
+    return new Step.Return(inodes, names.withFiles(inodes).stream().map(InodeId::new).toList());
   }
 
   /** The kernel has dropped the inodes. */
   void onDropped(Step.Return step) {
     leaving--;
-    Set<Long> directories = withAncestors(step.directories());
-    List<Long> left = names.leavingWith(directories);
+    List<Long> left = names.withFiles(step.wanted());
+    boolean hadBackups = vital.backups(names) > 0;
     openForReaders(left);
-    List<Long> returned = new ArrayList<>(directories);
-    returned.addAll(names.nameless());
     names.remove(left);
+    frozen.onReturned(left);
+    step.wanted().forEach(use::onReturned);
     if (!journal.returnsAny()) {
       returning.clear();
     }
     returning.add(left);
-    journal.addReturned(returned);
+    journal.addReturned(left);
+    if (hadBackups && vital.backups(names) == 0 && names.backups().most() == 0) {
+      journal.replicated.onNeedless();
+    }
     heap.freed();
-    if (step.forCommand()) {
-      acquisitions.onReturned(directories);
-    }
-  }
-
-  private Set<Long> withAncestors(List<Long> directories) {
-    Set<Long> all = new LinkedHashSet<>();
-    for (long directory : directories) {
-      all.addAll(names.withAncestors(directory));
-    }
-    return all;
   }
 
   // ---- the journal and the lease
@@ -412,11 +499,12 @@ final class DelegationState {
   void onSalvaged() {
     journal.onSalvaged();
     names = new DelegatedNamespace(node);
+    frozen.clear();
     any = false;
   }
 
   void onLeaseLost() {
-    boolean unused = acquisitions.spoil();
+
     journal.onLeaseLost(any);
   }
 }

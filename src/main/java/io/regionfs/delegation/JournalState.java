@@ -5,6 +5,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
+import io.regionfs.proto.JournalEpoch;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.threads.Environment;
@@ -75,6 +76,9 @@ final class JournalState {
   /** Identifies the journal at the service. Commands count from 1 in each. */
   private long id;
 
+  /** As in {@link JournalEpoch}. */
+  private long epoch = 1;
+
   /** The last command that could not be written to the files. */
   private long unwritten;
 
@@ -138,6 +142,20 @@ final class JournalState {
 
   long id() {
     return id;
+  }
+
+  JournalEpoch epoch() {
+    return JournalEpoch.newBuilder().setNode(node).setJournal(id).setEpoch(epoch).build();
+  }
+
+  /** Whether the node may use what it has asked for in this epoch. */
+  boolean isIn(JournalEpoch asked) {
+    return asked.getJournal() == id && asked.getEpoch() == epoch && !isClosed();
+  }
+
+  /** The node gives up inodes that a call in progress may bring or change. */
+  void endEpoch() {
+    epoch++;
   }
 
   /** Whether the service knows that this node is not idle, and keeps the directories for it. */
@@ -261,8 +279,8 @@ final class JournalState {
   }
 
   /** Returns what this node does not have, but the service believes it has. */
-  void returnUnused(long inode) {
-    unused.add(inode);
+  void returnUnused(List<Long> inodes) {
+    unused.addAll(inodes);
   }
 
   boolean returnsUnused() {
@@ -314,7 +332,7 @@ final class JournalState {
   private Operation.Builder nextCall(boolean any, long now) {
     Delegated.Builder batch = Delegated.newBuilder().setNode(node);
     if (!unused.isEmpty()) {
-      batch.addAllReturned(unused).setUnused(true);
+      batch.addAllReturnedInodes(unused).setUnused(true);
       unused.clear();
     } else if (needsNumbers(any)) {
       return Operation.newBuilder().setReserveInodes(NUMBERS);
@@ -400,6 +418,7 @@ final class JournalState {
   // ---- the end of a journal
 
   void onLeaseLost(boolean any) {
+    endEpoch();
     ledger.giveUpAll();
     if (!any && queue.isEmpty()) {
       renew();

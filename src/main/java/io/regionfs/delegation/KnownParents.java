@@ -1,6 +1,6 @@
 package io.regionfs.delegation;
 
-import io.regionfs.metaserver.state.DelegatedNamespace;
+import io.regionfs.metaserver.state.Footprint;
 import io.regionfs.proto.Operation;
 import java.util.List;
 
@@ -39,6 +39,6 @@ final class KnownParents {
           default -> 0;
         };
     long parent = inode != 0 && inodes[place(inode)] == inode ? parents[place(inode)] : 0;
-    return parent == 0 ? DelegatedNamespace.directoriesIn(operation) : List.of(parent);
+    return parent == 0 ? Footprint.directories(operation) : List.of(parent);
   }
 }

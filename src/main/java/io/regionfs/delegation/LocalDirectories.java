@@ -12,18 +12,20 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.proto.Acquire;
+import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DelegatedPartQuery;
+import io.regionfs.proto.Forwarded;
 import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SnapshotInode;
+import io.regionfs.rpc.Refusal;
 import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -40,7 +42,6 @@ import org.jspecify.annotations.Nullable;
  * transfers are made here, between events, so none of them stops another thread.
  */
 public final class LocalDirectories implements DelegatedDirectories, AutoCloseable {
-  private static final Duration PAUSE = Duration.ofSeconds(1);
 
   private final Environment environment;
   private final Service service;
@@ -88,7 +89,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     this.heap = heap;
     var replicated = new ReplicatedJournal(environment, !backups.equals(JournalBackups.NONE));
     var journal = new JournalState(environment, this.node, new CommandJournal(paths), replicated);
-    var acquisitions = new Acquisitions(environment, this.node, journal, parents, PAUSE);
+    var acquisitions = new Acquisitions(environment, journal, parents);
     var state = new DelegationState(service, this.node, journal, acquisitions, regions, heap);
     this.holdsAny = state::holdsAny;
     this.acquiring = acquisitions::isInProgress;
@@ -148,7 +149,41 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     }
     Caller caller = caller();
     Step last = takeSteps(caller, state -> state.onCommand(operation, caller));
+    if (last instanceof Step.Forward forward) {
+      try {
+        awaitCommit(forward.position(), caller);
+      } catch (RuntimeException e) {
+        onForwarded(forward.command(), Refusal.of(Errno.EAGAIN, "not sent"));
+        throw e;
+      }
+      builder.setForwarded(forward.command());
+    }
     return last instanceof Step.Applied applied ? secure(applied, caller) : null;
+  }
+
+  @Override
+  public void onForwarded(Forwarded command, @Nullable Reply reply) {
+    giveBack(events.call(state -> state.onForwarded(command, reply)));
+  }
+
+  @Override
+  public long onLook(List<Long> inodes) {
+    giveBack(events.call(state -> state.onLook(inodes)));
+    // The kernel hears of a change after the journal. It must not show less than other hosts have
+    // seen.
+    service.forgetInKernel(
+        inodes.stream().distinct().map(InodeId::new).filter(this::holds).toList());
+    long journal = events.call(state -> state.journal.id());
+    Position all = events.call(state -> state.journal.position());
+    events.await(
+        new Caller(environment.nanos(), true),
+        state -> state.journal.isCommitted(all) && !state.journal.returnsAny());
+    return journal;
+  }
+
+  @Override
+  public void onRenewed(boolean alone) {
+    events.run(state -> state.vital.setAlone(alone));
   }
 
   /** Returns all directories if the heap is full. The service then decides about the operation. */
@@ -204,7 +239,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   private Step takeSteps(Caller caller, Function<DelegationState, Step> event) {
     while (true) {
       Step step = events.nextStep(caller, event);
-      if (step instanceof Step.AcquireDirectory acquire) {
+      if (step instanceof Step.Acquire acquire) {
         acquire(acquire.request());
       } else if (step instanceof Step.Return) {
         giveBack(step);
@@ -218,24 +253,31 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     }
   }
 
-  private void acquire(Acquire request) {
+  private void acquire(AcquireInodes request) {
     long start = environment.nanos();
     Acquired answer;
     DelegatedPart part;
     try {
-      answer = service.send(Operation.newBuilder().setAcquire(request)).getAcquired();
-      part = answer.getDirectory() == 0 ? null : contentsOf(answer.getDirectory());
+      answer = service.send(Operation.newBuilder().setAcquireInodes(request)).getAcquired();
+      part = recordsOf(answer.getInodesList());
     } catch (RuntimeException e) {
       events.run(state -> state.acquisitions.onFailure(e));
       return;
     }
-    events.run(state -> state.onAcquired(answer, part, environment.nanos() - start));
+    events.run(state -> state.onAcquired(request, answer, part, environment.nanos() - start));
   }
 
-  private DelegatedPart contentsOf(long directory) {
-    DelegatedPartQuery.Builder query =
-        DelegatedPartQuery.newBuilder().setNode(node).setDirectory(directory);
-    return service.ask(Query.newBuilder().setDelegatedPart(query)).getPart();
+  private DelegatedPart recordsOf(List<Long> inodes) {
+    DelegatedPart.Builder all = DelegatedPart.newBuilder();
+    DelegatedPartQuery.Builder query = DelegatedPartQuery.newBuilder().setNode(node);
+    for (int done = 0; done < inodes.size(); ) {
+      query.clearInodes().addAllInodes(inodes.subList(done, inodes.size()));
+      DelegatedPart part = service.ask(Query.newBuilder().setDelegatedPart(query)).getPart();
+      all.mergeFrom(part);
+      done += part.getComplete();
+      query.setAfterCookie(part.getAfterCookie());
+    }
+    return all.build();
   }
 
   private void giveBack(Step step) {

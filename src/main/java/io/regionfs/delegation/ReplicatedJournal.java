@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * opening   → paused     no host takes the journal
  * opened    → paused     the service or a node is too old
  * paused    → none       after 5 s
- * confirmed → none       the node is idle, a backup fails, or the journal ends
+ * confirmed → none       the node is idle or needs none, a backup fails, or the journal ends
  * </pre>
  *
  * <p>A part of the {@link JournalState}.
@@ -130,6 +130,11 @@ final class ReplicatedJournal {
     }
     session = null;
     confirmed = false;
+  }
+
+  /** No inode here needs backups any more. */
+  void onNeedless() {
+    end(false);
   }
 
   /** The service has closed the journal, or the node holds nothing under it. */

@@ -7,7 +7,8 @@ import io.regionfs.meta.AllowanceService.Allowance;
 import io.regionfs.meta.JournalBackups.Session;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
-import io.regionfs.proto.Acquire;
+import io.regionfs.proto.AcquireInodes;
+import io.regionfs.proto.Forwarded;
 import io.regionfs.proto.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -24,15 +25,10 @@ sealed interface Step {
   /** Waits until the state has changed. */
   record Wait(long mostNanos) implements Step {}
 
-  record AcquireDirectory(Acquire request) implements Step {}
+  record Acquire(AcquireInodes request) implements Step {}
 
-  /**
-   * Has the kernel drop the inodes that leave with these directories.
-   *
-   * @param forCommand whether a command of this node needs the service there
-   */
-  record Return(List<Long> directories, List<InodeId> leaving, boolean forCommand)
-      implements Step {}
+  /** Has the kernel drop the inodes that leave: the wanted ones, and the files in them. */
+  record Return(List<Long> wanted, List<InodeId> leaving) implements Step {}
 
   record OpenBackups(int hosts) implements Step {}
 
@@ -45,6 +41,9 @@ sealed interface Step {
 
   /** The service decides, when it has these commands. */
   record BehindJournal(Position position) implements Step {}
+
+  /** The same for a command that changes directories which stay here. */
+  record Forward(Forwarded command, Position position) implements Step {}
 
   record Answered(Reply reply) implements Step {}
 

@@ -43,7 +43,7 @@ final class TreeWalks {
    */
   List<Long> alsoNeeded(DelegatedNamespace names, long recalled, long now) {
     long parent = names.parentOf(recalled);
-    if (parent == 0) {
+    if (parent == 0 || parent == recalled) {
       return List.of();
     }
     if (now - lastRecall > PAUSE_NANOS || parents.size() + walked.size() > MOST_REMEMBERED) {
@@ -52,7 +52,7 @@ final class TreeWalks {
     }
     lastRecall = now;
     if (walked.contains(parent)) {
-      return take(names, directory -> walked.contains(returnedAbove(names, directory)));
+      return take(names, directory -> walked.contains(names.firstAbsentAbove(directory)));
     }
     return parents.add(parent)
         ? List.of()
@@ -64,11 +64,5 @@ final class TreeWalks {
         names.directories().stream().filter(needed::test).limit(MOST_AT_ONCE).toList();
     walked.addAll(taken);
     return taken;
-  }
-
-  /** The nearest directory above this one that is not delegated. */
-  private static long returnedAbove(DelegatedNamespace names, long directory) {
-    List<Long> held = names.withAncestors(directory);
-    return names.parentOf(held.get(held.size() - 1));
   }
 }

@@ -27,7 +27,7 @@ final class CachedInode {
   private static final int BYTES_PER_WEIGHT = 256;
 
   /** A program that walks a path, or looks for a few names, causes no listing. */
-  private static final int LEAST_MISSES = 4;
+  static final int LEAST_MISSES = 4;
 
   /** Listing so many entries takes about as long as a call. */
   private static final int ENTRIES_PER_CALL = 32;

@@ -21,6 +21,7 @@ import io.regionfs.threads.Environment;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -35,10 +36,11 @@ final class CachedQueries {
   private final Function<Query.Builder, Reply> service;
   private final Predicate<InodeId> isDelegated;
   private final ListingsAhead ahead;
+  private final AtomicInteger singleLeases = new AtomicInteger();
 
   /**
    * @param service answers a question that is not cached; the reply may be a refusal
-   * @param isDelegated whether an inode is in a directory that is delegated to this node
+   * @param isDelegated whether an inode is delegated to this node
    */
   CachedQueries(
       Environment environment,
@@ -53,6 +55,16 @@ final class CachedQueries {
   }
 
   Attributes lookup(InodeId parent, Name name) {
+    while (true) {
+      Attributes found = tryLookup(parent, name);
+      if (found != null) {
+        return found;
+      }
+    }
+  }
+
+  /** Null if the name and its inode have different holders, and the name has changed in between. */
+  private @Nullable Attributes tryLookup(InodeId parent, Name name) {
     CachedInode directory = cache.find(parent, Function.identity());
     InodeId child = directory == null ? null : directory.child(name);
     if (child != null) {
@@ -69,7 +81,7 @@ final class CachedQueries {
         return known;
       }
       if (unchanged && isDelegated.test(child)) {
-        return attributes(child);
+        return ifNamed(child);
       }
     }
     Question question = cache.question();
@@ -79,11 +91,51 @@ final class CachedQueries {
     if (reply.getErrno() == Errno.ENOENT.code()) {
       keepChild(question, reply, parent, name, CachedInode.NO_SUCH_NAME);
     }
+    if (reply.hasPage()) {
+      return ofEntry(parent, reply.getPage().getEntries(0));
+    }
     Attributes found = Messages.attributes(LeaderCalls.checked(reply).getAttributes());
     keep(question, reply, found);
     keepChild(question, reply, parent, name, found.inode());
-    // This node knows a directory that is delegated to it better than the service does.
-    return reply.getDelegatedCount() > 0 ? attributes(found.inode()) : found;
+    // This node knows an inode that is delegated to it better than the service does.
+    return reply.getDelegatedCount() > 0 ? ifNamed(found.inode()) : found;
+  }
+
+  private @Nullable Attributes ifNamed(InodeId inode) {
+    try {
+      Attributes found = attributes(inode);
+      return found.links() > 0 ? found : null;
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return null;
+    }
+  }
+
+  /**
+   * For an inode that this node does not hold, in a directory that it does. After a few calls for
+   * single ones, a listing brings leases on those that follow.
+   */
+  private @Nullable Attributes ofEntry(InodeId directory, DirectoryEntry entry) {
+    InodeId inode = new InodeId(entry.getInode());
+    boolean missed = cache.leasedNanos(inode) == 0;
+    Attributes found = ifNamed(inode);
+    if (missed
+        && cache.leasedNanos(inode) > 0
+        && singleLeases.incrementAndGet() % CachedInode.LEAST_MISSES == 0) {
+      Question question = cache.question();
+      ListQuery.Builder list =
+          ListQuery.newBuilder()
+              .setDirectory(directory.value())
+              .setAfterCookie(entry.getCookie())
+              .setAttributes(true)
+              .setDetails(true)
+              .setForLeases(true);
+      Reply reply = service.apply(Query.newBuilder().setList(list));
+      keepListed(question, reply, Messages.page(reply.getPage()));
+    }
+    return found;
   }
 
   /** Caches a name. Lists the directory if many lookups in it have needed a call. */

@@ -83,8 +83,7 @@ final class Commands {
     try {
       Reply own = delegated.execute(operation);
       if (own == null) {
-        cache.sending(inodes);
-        return call(operation, forgotten);
+        return LeaderCalls.checked(forward(operation, inodes, forgotten));
       }
       cache.changedHere(inodes);
       return LeaderCalls.checked(own);
@@ -115,6 +114,20 @@ final class Commands {
     return found;
   }
 
+  private Reply forward(
+      Operation.Builder operation, List<InodeId> inodes, List<InodeId> forgotten) {
+    Reply reply = null;
+    try {
+      cache.sending(inodes);
+      reply = call(operation, forgotten);
+      return reply;
+    } finally {
+      if (operation.hasForwarded()) {
+        delegated.onForwarded(operation.getForwarded(), reply);
+      }
+    }
+  }
+
   private Reply call(Operation.Builder operation, List<InodeId> forgotten) {
     if (operation.getCreate().getType() == FileType.FILE_TYPE_DIRECTORY) {
       delegated.askFor(operation.getCreateBuilder());
@@ -132,7 +145,7 @@ final class Commands {
       request.setPartialLease(PartialLeases.isHeld(cache, new InodeId(create.getParent())));
     }
     Reply reply = command(request);
-    if (operation.getCreate().getDelegateTo() != 0) {
+    if (operation.getCreate().hasHolder() && reply.getErrno() == 0) {
       delegated.onCreated(
           operation.getCreate(), reply.hasDelegation() ? reply.getDelegation() : null);
     }
@@ -149,7 +162,7 @@ final class Commands {
       Reply reply = requesters.send(request, calls::commandAnswer);
       boolean again = attempt == 1 || (reply.getMadeRoom() && attempt < MOST_QUOTA_ATTEMPTS);
       if (reply.getErrno() != Errno.EDQUOT.code() || !again) {
-        return LeaderCalls.checked(reply);
+        return reply;
       }
       delegated.sync(); // an older service does not ask for it
     }

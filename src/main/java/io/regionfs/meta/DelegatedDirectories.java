@@ -2,7 +2,9 @@ package io.regionfs.meta;
 
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Create;
+import io.regionfs.proto.Evictable;
 import io.regionfs.proto.FileLock;
+import io.regionfs.proto.Forwarded;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
@@ -77,6 +79,11 @@ public interface DelegatedDirectories {
       return List.of();
     }
 
+    /** What the service has last said about files that may be evicted. */
+    default Evictable evictable() {
+      return Evictable.getDefaultInstance();
+    }
+
     /** Wakes the requests for locks that have been granted. */
     void granted(List<FileLock> locks);
   }
@@ -91,6 +98,9 @@ public interface DelegatedDirectories {
 
     /** Drops everything that is cached of these inodes, also in the kernel. */
     void forget(List<InodeId> inodes);
+
+    /** The same for inodes that stay delegated, and that no other node changes. */
+    default void forgetInKernel(List<InodeId> inodes) {}
   }
 
   /** Asks the service to delegate the directory that this command creates. */
@@ -111,7 +121,7 @@ public interface DelegatedDirectories {
   /** Somebody looked up a name in a directory. */
   default void onFound(InodeId directory, InodeId inode) {}
 
-  /** Whether the inode is in a delegated directory, or is one. */
+  /** Whether the inode is delegated to this node. */
   boolean holds(InodeId inode);
 
   /** Whether the kernel may cache the inode as long as the node's lease allows. */
@@ -121,13 +131,32 @@ public interface DelegatedDirectories {
   @Nullable Reply answer(Query.Builder query);
 
   /**
-   * Null: the service has to carry out the operation. Delegated directories that it names have then
-   * been returned.
+   * Null: the service has to carry out the operation. If it is marked as forwarded then, {@link
+   * #onForwarded} must follow.
    */
   @Nullable Reply execute(Operation.Builder operation);
 
   /**
-   * The service wants these directories back, or the directories of these files.
+   * @param reply null: the outcome is not known
+   */
+  default void onForwarded(Forwarded command, @Nullable Reply reply) {}
+
+  /**
+   * Other nodes ask about these inodes. Returns when the service has all commands up to now.
+   *
+   * @return the id of the journal; 0: this process has none
+   */
+  default long onLook(List<Long> inodes) {
+    return 0;
+  }
+
+  /**
+   * @param alone whether the cluster has no other node
+   */
+  default void onRenewed(boolean alone) {}
+
+  /**
+   * The service wants these inodes back.
    *
    * @param forOthers whether another node needs them, rather than a command of this one
    */

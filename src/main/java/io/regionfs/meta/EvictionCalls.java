@@ -5,6 +5,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.Evictable;
 import io.regionfs.proto.LostBytes;
 import io.regionfs.proto.MakeRoom;
 import io.regionfs.proto.Operation;
@@ -82,6 +83,11 @@ public final class EvictionCalls {
     if (!active) {
       opens.clear();
     }
+  }
+
+  /** For a reply that this node makes itself. */
+  Evictable lastTold() {
+    return Evictable.newBuilder().setNextHome(nextHome.value()).build();
   }
 
   /** Takes the reply to a creation, or to an open for writing, that concerns these inodes. */

@@ -471,6 +471,7 @@ public final class Membership implements AutoCloseable {
       watcher.run();
     }
     evictions.renewed(renewed);
+    metadata.delegated().onRenewed(renewed.getAlone());
     if (renewed.hasQuotas() || !knowsQuotas) {
       learn(renewed.getQuotas(), listener, learner);
     }

@@ -16,6 +16,7 @@ import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
+import io.regionfs.proto.Evictable;
 import io.regionfs.proto.EvictingDirectory;
 import io.regionfs.proto.FileCountsQuery;
 import io.regionfs.proto.FileGroups;
@@ -90,7 +91,7 @@ public final class MetadataClient implements Metadata {
     this.cache = new NodeCache(environment);
     this.leasedOpens = new LeasedOpens(cache);
     this.partial = new PartialLeases(cache, this::answer);
-    this.evictions = new EvictionCalls(environment, this::call);
+    this.evictions = new EvictionCalls(environment, this::callBehindJournal);
     this.known = new KnownNodes(environment, this::tryToListNodes, this::nodes);
     this.calls = new LeaderCalls(environment, replicas, options);
     this.commands = new Commands(environment, calls, cache, leasedOpens);
@@ -104,8 +105,14 @@ public final class MetadataClient implements Metadata {
     return calls.command(commands.request().setOperation(operation));
   }
 
+  /** The leader can choose only among the files that it has heard of. */
+  private Reply callBehindJournal(Operation.Builder operation) {
+    sync();
+    return call(operation);
+  }
+
   private Reply answer(Query.Builder query) {
-    Reply own = commands.delegated().answer(query);
+    Reply own = query.getList().getForLeases() ? null : commands.delegated().answer(query);
     return own == null ? calls.answer(commands.request().setQuery(query)) : own;
   }
 
@@ -497,12 +504,12 @@ public final class MetadataClient implements Metadata {
     commands.speakFor(node);
   }
 
-  /** The version of the service's list of nodes. A new version means that the list has changed. */
   /** Sets who is told that {@link #recentNodes} has changed. The listener must not wait. */
   public void whenNodesChange(Runnable listener) {
     known.whenChanged(listener);
   }
 
+  /** The version of the service's list of nodes. A new version means that the list has changed. */
   void nodesVersion(long version) {
     known.version(version);
   }
@@ -719,12 +726,22 @@ public final class MetadataClient implements Metadata {
       }
 
       @Override
+      public void forgetInKernel(List<InodeId> inodes) {
+        cache.sending(inodes);
+      }
+
+      @Override
       public List<Long> reportOpen(List<Long> files) {
         List<InodeId> inodes = new ArrayList<>(files.size());
         for (long file : files) { // a stream would slow down each removal
           inodes.add(new InodeId(file));
         }
         return leasedOpens.report(inodes);
+      }
+
+      @Override
+      public Evictable evictable() {
+        return evictions.lastTold();
       }
 
       @Override

@@ -275,7 +275,7 @@ final class NodeCache {
     }
   }
 
-  /** The command is sent to the service. */
+  /** Other hosts may see a command before the kernel has its reply. */
   void sending(List<InodeId> inodes) {
     inodes.forEach(inode -> tell(inode, listener::forget));
   }

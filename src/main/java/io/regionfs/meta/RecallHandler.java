@@ -31,10 +31,14 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
   /** Waits for commits, which must not delay the recalls of leases. */
   private final Workers allowances;
 
+  /** Waits for commits and for the kernel. */
+  private final Workers looks;
+
   /** Serves the cache of this client. The caller closes the client. */
   public RecallHandler(MetadataClient metadata) {
     this.executor = new Workers(metadata.environment(), "metadata-recalls", 1);
     this.allowances = new Workers(metadata.environment(), "allowance-returns", 1);
+    this.looks = new Workers(metadata.environment(), "journal-recalls", 1);
     this.cache = metadata.cache();
     this.opens = metadata.leasedOpens();
     this.recentOpens = metadata.evictions().opens();
@@ -52,6 +56,8 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
     try {
       if (request.getRecall().hasAllowances()) {
         allowances.execute(() -> responder.reply(returnAllowances(request.getRecall())));
+      } else if (request.getRecall().getLookedCount() > 0) {
+        looks.execute(() -> responder.reply(sendJournal(request.getRecall())));
       } else {
         executor.execute(() -> answer(request.getRecall(), responder));
       }
@@ -66,6 +72,15 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
       return Reply.getDefaultInstance();
     } catch (FsException e) {
       return Refusal.of(e.errno(), "allowances were not returned: " + e.getMessage());
+    }
+  }
+
+  private Reply sendJournal(Recall recall) {
+    try {
+      List<Long> inodes = recall.getLookedList().stream().filter(inode -> inode != 0).toList();
+      return Reply.newBuilder().setSentJournal(delegated.get().onLook(inodes)).build();
+    } catch (FsException e) {
+      return Refusal.of(e.errno(), "the journal was not sent: " + e.getMessage());
     }
   }
 
@@ -93,6 +108,8 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
         Reply.newBuilder()
             .addAllLeasedOpens(open)
             .addAllRecentOpens(recentOpens.take(inodes))
+            .addAllRecentOpens(
+                recentOpens.take(recall.getDelegatedList().stream().map(InodeId::new).toList()))
             .build());
   }
 
@@ -101,5 +118,6 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
   public void close() {
     executor.close();
     allowances.close();
+    looks.close();
   }
 }

@@ -1,9 +1,12 @@
 package io.regionfs.metaserver;
 
-import io.regionfs.metaserver.state.Namespace;
+import io.regionfs.metaserver.state.AcquisitionChoice;
+import io.regionfs.metaserver.state.Footprint;
+import io.regionfs.metaserver.state.NamedInodes;
 import io.regionfs.metaserver.state.Replica;
-import io.regionfs.proto.Acquire;
+import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Acquired;
+import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.time.Duration;
@@ -14,13 +17,12 @@ import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 
 /**
- * Decides which existing directory a node gets when it asks for one: none that another node has
- * used a moment ago, and otherwise the highest one that is small enough. So a node gets a whole
- * tree at once.
+ * Keeps from a node the inodes that other nodes need. {@link AcquisitionChoice} chooses among the
+ * rest.
  *
- * <p>A directory that had to be returned because another node needed it stays with the service for
- * a while. This time grows with each return. So hosts that share a directory do not spend their
- * time on returns. Only the leader knows these times, and the next leader begins anew.
+ * <p>An inode that had to be returned for a command of another node stays with the service for a
+ * while. This time grows with each return. So hosts that share a directory do not spend their time
+ * on returns. Only the leader knows these times, and the next leader begins anew.
  */
 final class AcquisitionPolicy {
   private static final int GROWTH = 4;
@@ -34,7 +36,8 @@ final class AcquisitionPolicy {
   private final LongSupplier clock;
   private final long firstPause;
   private final Map<Long, Pause> pauses = new HashMap<>();
-  private final RecentUsers users = new RecentUsers();
+  private final RecentUsers readers = new RecentUsers();
+  private final RecentUsers writers = new RecentUsers();
 
   /**
    * How long a directory stays with the service.
@@ -60,7 +63,17 @@ final class AcquisitionPolicy {
 
   /** Called for each request of a node. */
   void used(Request request) {
-    users.note(request, clock.getAsLong());
+    int node = request.getNode();
+    Query query = request.getQuery();
+    if (node == 0) {
+      return;
+    }
+    if (query.hasLookup() || query.hasList()) {
+      readers.note(NamedInodes.of(query), node, clock.getAsLong());
+    }
+    for (long directory : Footprint.directories(request.getOperation())) {
+      writers.note(directory, node, clock.getAsLong());
+    }
   }
 
   /** Called when directories were returned because somebody else needed them. */
@@ -93,25 +106,56 @@ final class AcquisitionPolicy {
     return pause == null ? 0 : pause.until - now;
   }
 
-  /**
-   * Returns the directory that the node gets; 0: none.
-   *
-   * @param cached whether another node has cached the names of a directory
-   */
-  long choose(Acquire acquire, LongPredicate cached) {
+  /** Whether the inode stays with the service for the sake of other nodes than this one. */
+  boolean isShared(long inode, int node) {
     long now = clock.getAsLong();
-    LongPredicate shared =
-        id -> left(id, now) > 0 || users.isUsedByOthers(id, acquire.getNode(), now - firstPause);
-    return replica.read(
-        (Namespace names) ->
-            names.largestDelegable(acquire, id -> !cached.test(id) && !shared.test(id), shared));
+    return left(inode, now) > 0 || writers.isUsedByOthers(inode, node, now - firstPause);
+  }
+
+  /**
+   * Returns the inodes that the node gets.
+   *
+   * @param cached whether another node has a lease on an inode
+   */
+  List<Long> choose(AcquireInodes request, LongPredicate cached) {
+    int node = request.getHolder().getNode();
+    AcquisitionChoice.Others others =
+        new AcquisitionChoice.Others() {
+          @Override
+          public boolean change(long inode) {
+            return isShared(inode, node);
+          }
+
+          @Override
+          public boolean read(long directory) {
+            return readers.isUsedByOthers(directory, node, clock.getAsLong() - firstPause);
+          }
+
+          @Override
+          public boolean cache(long inode) {
+            return cached.test(inode);
+          }
+        };
+    return replica.read(names -> new AcquisitionChoice(names, request, others).choose());
   }
 
   /** The reply to a node that gets none. */
-  Reply refusal(Acquire acquire) {
-    long pause = Math.max(firstPause, left(acquire.getDirectory(), clock.getAsLong()));
+  Reply refusal(AcquireInodes request) {
+    long directory = request.getDirectory();
+    return refusal(
+        isShared(directory, request.getHolder().getNode())
+            ? Math.max(firstPause, left(directory, clock.getAsLong()))
+            : 0);
+  }
+
+  /** A node of an older release gets only the directories that it makes. */
+  Reply refusalOfTree() {
+    return refusal(MOST_GROWTH * firstPause);
+  }
+
+  private static Reply refusal(long pauseNanos) {
     return Reply.newBuilder()
-        .setAcquired(Acquired.newBuilder().setPauseMillis((int) (pause / 1_000_000)))
+        .setAcquired(Acquired.newBuilder().setPauseMillis((int) (pauseNanos / 1_000_000)))
         .build();
   }
 }

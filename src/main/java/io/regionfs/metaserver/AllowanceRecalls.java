@@ -80,15 +80,9 @@ final class AllowanceRecalls {
       return CompletableFuture.completedFuture(operation);
     }
     QuotaEntrants entrants = replica.read(names -> names.quotaHolders().entrants(operation));
-    if (entrants.isEmpty()) {
-      return CompletableFuture.completedFuture(operation);
-    }
-    // Below a directory there may be delegated ones, with files that the service has not heard of.
-    CompletableFuture<Void> sent =
-        entrants.hasDirectory()
-            ? fromAll((holders, node) -> List.of())
-            : CompletableFuture.completedFuture(null);
-    return sent.thenCompose(done -> measure(calls, operation));
+    return entrants.isEmpty()
+        ? CompletableFuture.completedFuture(operation)
+        : measure(calls, operation);
   }
 
   private CompletableFuture<Operation> measure(NodeCalls calls, Operation operation) {

@@ -28,6 +28,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,6 +74,7 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>Nodes that write a file</b> count as holders of a lease on it when it gets a set-user-id
  *       bit, a set-group-id bit or a capability. A write removes these, and the nodes do not ask
  *       before each write whether there are any.
+ *   <li><b>Delegated inodes</b> get no grants. See {@link JournalRecalls}.
  *   <li><b>Access times</b> that reads move are the one exception to the guarantee. The leases
  *       stay, and their holders get a notice that nobody waits for.
  *   <li><b>{@linkplain PartialLeases Partial leases}</b> follow the same rules under a key of their
@@ -123,6 +125,7 @@ final class CacheLeases {
   private final @Nullable Outboxes outboxes;
 
   private final DelegationRecalls delegations;
+  private final JournalRecalls journals;
   private final RemovalFences fences;
 
   /** The commands in progress. A repeated command gets the reply of the first. */
@@ -173,10 +176,12 @@ final class CacheLeases {
       Replica replica,
       @Nullable NodeCalls nodes,
       DelegationRecalls delegations,
+      JournalRecalls journals,
       ProxyOpens opens,
       Consumer<List<RecentOpen>> recentOpens,
       ServiceMetrics metrics) {
     this.delegations = delegations;
+    this.journals = journals;
     this.term = term;
     this.replica = replica;
     this.metrics = metrics;
@@ -214,35 +219,58 @@ final class CacheLeases {
 
   /** Answers a query about names and inodes whose barrier has passed. */
   CompletableFuture<Reply> answer(Request request) {
+    return answer(request, List.of());
+  }
+
+  /**
+   * @param heard the holders that have sent their journals since the query arrived
+   */
+  private CompletableFuture<Reply> answer(Request request, List<Integer> heard) {
     PendingChange hold = recalls.earlierTerms();
     if (hold == null) {
-      Object found = replica.read(namespace -> attempt(namespace, request));
+      Object found = replica.read(namespace -> attempt(namespace, request, heard));
       if (found instanceof Reply reply) {
         return CompletableFuture.completedFuture(reply);
       }
       if (found instanceof Delegated delegated) {
-        return delegations.afterReturn(
-            request.getNode(), delegated.directories, () -> answer(request));
+        return answerAfter(delegated, request, heard);
       }
       hold = (PendingChange) found;
     }
-    return hold.done().thenCompose(over -> answer(request));
+    return hold.done().thenCompose(over -> answer(request, heard));
   }
 
-  /** Directories that have to be returned before a query is answered. */
-  private record Delegated(List<Long> directories) {}
+  private CompletableFuture<Reply> answerAfter(
+      Delegated held, Request request, List<Integer> heard) {
+    return journals
+        .recall(held.holder, held.inodes)
+        .thenCompose(
+            sent ->
+                sent
+                    ? answer(
+                        request, Stream.concat(heard.stream(), Stream.of(held.holder)).toList())
+                    : delegations.afterReturn(
+                        request.getNode(), held.inodes, () -> answer(request, heard)));
+  }
+
+  /** Inodes of a query that their holder may have changed. */
+  private record Delegated(int holder, List<Long> inodes) {}
 
   /** Returns the reply, or the {@link PendingChange} or {@link Delegated} to wait for. */
-  private Object attempt(Namespace namespace, Request request) {
+  private Object attempt(Namespace namespace, Request request, List<Integer> heard) {
     Query query = request.getQuery();
     Reply reply = namespace.query(query);
     Delegations delegated = namespace.inodes().delegations();
     if (!delegated.isEmpty()) {
       List<Long> held = DelegatedAnswers.heldFor(delegated, request, reply);
-      if (!held.isEmpty()) {
-        return new Delegated(held);
+      for (long inode : held) {
+        int holder = delegated.holder(inode);
+        if (!heard.contains(holder)) {
+          return new Delegated(
+              holder, held.stream().filter(id -> delegated.holder(id) == holder).toList());
+        }
       }
-      reply = DelegatedAnswers.withoutHeld(delegated, query, reply);
+      reply = DelegatedAnswers.withoutHeld(delegated, request, reply);
     }
     if (!recalls.holdsNone()) {
       for (long inode : AffectedInodes.in(query, reply)) {
@@ -262,10 +290,13 @@ final class CacheLeases {
       return reply;
     }
     long asked = query.getPartialLease() ? 0 : query.getAttributesOf();
-    if (asked != 0 && namespace.isOnlyWriter(asked, request.getNode())) {
+    if (asked != 0
+        && !delegated.isDelegated(asked)
+        && namespace.isOnlyWriter(asked, request.getNode())) {
       return granted(namespace, reply, holder, List.of(asked), inode -> true);
     }
-    List<Long> keepable = AffectedInodes.keepable(namespace, query, reply);
+    List<Long> keepable = new ArrayList<>(AffectedInodes.keepable(namespace, query, reply));
+    keepable.removeIf(delegated::isDelegated);
     if (query.getPartialLease()) {
       keepable = keepable.stream().map(PartialLeases::key).toList();
     }
@@ -300,7 +331,7 @@ final class CacheLeases {
     List<Long> granted = new ArrayList<>(inodes.size());
     Set<Long> fenced = inodes.isEmpty() ? Set.of() : fences.fenced(namespace, holder.node());
     for (long inode : inodes) {
-      if (reply.getDelegatedList().contains(inode) || fenced.contains(inode)) {
+      if (fenced.contains(inode)) {
         continue;
       }
       room -= BYTES_PER_GRANT;

@@ -3,7 +3,7 @@ package io.regionfs.metaserver;
 import io.regionfs.metaserver.state.Delegations;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
-import io.regionfs.proto.Query;
+import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.util.List;
@@ -17,29 +17,37 @@ final class DelegatedAnswers {
   private DelegatedAnswers() {}
 
   /**
-   * The delegated directories that have to be returned before this reply can be made. A node that
-   * looks up the name of its own directory needs only the number: it knows the attributes.
+   * The delegated inodes whose holders have to send their journals before this reply can be made. A
+   * listing need not show what happens after its first page.
    */
   static List<Long> heldFor(Delegations delegated, Request request, Reply reply) {
-    Query query = request.getQuery();
-    boolean own =
-        query.hasLookup()
-            && request.getNode() != 0
-            && delegated.holder(reply.getAttributes().getInode()) == request.getNode()
-            && !delegated.isDelegated(query.getLookup().getParent());
-    return own
-        ? List.of()
-        : AffectedInodes.in(query, reply).stream().filter(delegated::isDelegated).toList();
+    ListQuery list = request.getQuery().getList();
+    boolean continues =
+        list.getAfterCookie() != 0 && delegated.holder(list.getDirectory()) != request.getNode();
+    if (continues || list.getForLeases()) {
+      return List.of();
+    }
+    List<Long> shown =
+        findsOwn(delegated, request, reply)
+            ? List.of(request.getQuery().getLookup().getParent())
+            : AffectedInodes.in(request.getQuery(), reply);
+    return shown.stream().filter(delegated::isDelegated).toList();
+  }
+
+  /** A node that looks up an inode that it holds needs only the number: it knows the attributes. */
+  private static boolean findsOwn(Delegations delegated, Request request, Reply reply) {
+    return request.getQuery().hasLookup()
+        && request.getNode() != 0
+        && delegated.holder(reply.getAttributes().getInode()) == request.getNode();
   }
 
   /**
-   * Marks the directory that the caller looked up as its own, and removes the attributes of
-   * delegated directories from a listing. A node that needs them sends a query.
+   * Marks the inode that the caller looked up as its own, and removes the attributes of delegated
+   * inodes from a listing. A node that needs them sends a query.
    */
-  static Reply withoutHeld(Delegations delegated, Query query, Reply reply) {
-    if (query.hasLookup()) {
-      long found = reply.getAttributes().getInode();
-      return delegated.isDelegated(found) ? reply.toBuilder().addDelegated(found).build() : reply;
+  static Reply withoutHeld(Delegations delegated, Request request, Reply reply) {
+    if (findsOwn(delegated, request, reply)) {
+      return reply.toBuilder().addDelegated(reply.getAttributes().getInode()).build();
     }
     DirectoryPage.@Nullable Builder page = null;
     for (int i = 0; i < reply.getPage().getEntriesCount(); i++) {

@@ -18,16 +18,15 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * Asks nodes to return delegated directories that somebody else needs, and lets calls wait for
- * that. A directory is returned by a command of its node, after all commands that the node carried
- * out in it.
+ * Asks nodes to return delegated inodes that somebody else needs, and lets calls wait for that. An
+ * inode is returned by a command of its node, after all commands that the node applied to it.
  *
- * <p>If the node has ended without returning its directories, the calls fail with EIO: some names
- * in them may be known to that node only. If the log has no room for the return, they fail with
+ * <p>If the node has ended without returning its inodes, the calls fail with EIO: some names in
+ * them may be known to that node only. If the log has no room for the return, they fail with
  * ENOSPC.
  *
  * <pre>
- * A directory that somebody waits for, after each pause and each command of its holder:
+ * An inode that somebody waits for, after each pause and each command of its holder:
  *   asking           → asking            its holder lives: it is asked again
  *   asking           → awaiting a backup its holder has ended, and a backup has its journal
  *   either           → (free)            it is not delegated any more: the calls go on
@@ -35,14 +34,17 @@ import java.util.stream.Collectors;
  * </pre>
  */
 final class DelegationRecalls {
+  /** Stands for the asker if the service needs the inodes itself, and only for a moment. */
+  private static final int SERVICE = -1;
+
   private static final Duration PAUSE = Duration.ofMillis(100);
 
   /** How long calls wait for a backup to send the journal of a node that has ended. */
   private static final Duration BACKUP = Duration.ofSeconds(15);
 
-  /** Has a holder asked for directories. */
+  /** Has a holder asked for inodes. */
   interface Recall {
-    void send(int holder, List<Long> directories, boolean forOthers);
+    void send(int holder, List<Long> inodes, boolean forOthers);
   }
 
   private final Term term;
@@ -50,7 +52,7 @@ final class DelegationRecalls {
   private final Recall recall;
   private final Consumer<List<Long>> shared;
 
-  /** One for each directory that somebody waits for. */
+  /** One for each inode that somebody waits for. */
   private final Map<Long, Awaited> awaited = new LinkedHashMap<>();
 
   /** The nodes that are returning everything. */
@@ -58,27 +60,27 @@ final class DelegationRecalls {
 
   private static final class Awaited {
     /** The first is waited for. The recall names the others too. */
-    final List<Long> directories;
+    final List<Long> inodes;
 
     /** Whether another node than the holder waits. */
     boolean byOthers;
 
     long pausesForBackup = BACKUP.dividedBy(PAUSE);
 
-    /** Completes with the refusal for those who wait now; empty when the directory is free. */
+    /** Completes with the refusal for those who wait now; empty when the inode is free. */
     CompletableFuture<Optional<Reply>> outcome = new CompletableFuture<>();
 
-    Awaited(List<Long> directories) {
-      this.directories = directories;
+    Awaited(List<Long> inodes) {
+      this.inodes = inodes;
     }
 
-    long directory() {
-      return directories.get(0);
+    long inode() {
+      return inodes.get(0);
     }
   }
 
   /**
-   * @param shared is told of directories that were returned because another node needed them
+   * @param shared is told of inodes that were returned because another node needed them
    */
   DelegationRecalls(Term term, Replica replica, Recall recall, Consumer<List<Long>> shared) {
     this.term = term;
@@ -88,18 +90,17 @@ final class DelegationRecalls {
   }
 
   /**
-   * Calls the supplier when none of these directories is delegated any more, in an event of its
-   * own.
+   * Calls the supplier when none of these inodes is delegated any more, in an event of its own.
    *
    * @param asker the node that needs them; 0: another client
    */
   CompletableFuture<Reply> afterReturn(
-      int asker, List<Long> directories, Supplier<CompletableFuture<Reply>> next) {
-    Awaited known = awaited.get(directories.get(0));
-    Awaited one = known != null ? known : new Awaited(directories);
-    one.byOthers |= holderOf(one.directory()) != asker;
+      int asker, List<Long> inodes, Supplier<CompletableFuture<Reply>> next) {
+    Awaited known = awaited.get(inodes.get(0));
+    Awaited one = known != null ? known : new Awaited(inodes);
+    one.byOthers |= asker != SERVICE && holderOf(one.inode()) != asker;
     if (known == null) {
-      awaited.put(one.directory(), one);
+      awaited.put(one.inode(), one);
       ask(one);
     }
     return one.outcome.thenComposeAsync(
@@ -107,38 +108,39 @@ final class DelegationRecalls {
           if (refusal.isPresent()) {
             return CompletableFuture.completedFuture(refusal.get());
           }
-          List<Long> left = directories.stream().filter(id -> holderOf(id) != 0).toList();
+          List<Long> left = inodes.stream().filter(id -> holderOf(id) != 0).toList();
           return left.isEmpty() ? next.get() : afterReturn(asker, left, next);
         },
         term);
   }
 
   /**
-   * Completes when each of these directories is returned or its holder is away. A return may report
-   * further directories below them, which are recalled too. Each round begins deeper, so this ends
+   * Completes when each of these inodes is returned or its holder is away. A return may report
+   * further inodes below them, which are recalled too. Each round begins deeper, so this ends
    * although nodes get new delegations meanwhile.
    */
-  CompletableFuture<Void> recallTrees(int asker, List<Long> directories) {
-    if (directories.isEmpty()) {
+  CompletableFuture<Void> recallTrees(List<Long> inodes) {
+    if (inodes.isEmpty()) {
       return CompletableFuture.completedFuture(null);
     }
+    return recall(inodes)
+        .thenCompose(over -> recallTrees(replica.read(names -> names.held().below(inodes))));
+  }
+
+  /** Completes when each of these inodes is returned, or its holder cannot return it. */
+  CompletableFuture<Void> recall(List<Long> inodes) {
     CompletableFuture<Reply> done = CompletableFuture.completedFuture(FixedReplies.DONE);
     return CompletableFuture.allOf(
-            directories.stream().collect(Collectors.groupingBy(this::holderOf)).values().stream()
-                .map(held -> afterReturn(asker, held, () -> done))
-                .toArray(CompletableFuture<?>[]::new))
-        .thenCompose(
-            over ->
-                recallTrees(
-                    asker,
-                    replica.read(names -> names.quotaHolders().delegatedBelow(directories))));
+        inodes.stream().collect(Collectors.groupingBy(this::holderOf)).values().stream()
+            .map(held -> afterReturn(SERVICE, held, () -> done))
+            .toArray(CompletableFuture<?>[]::new));
   }
 
-  private int holderOf(long directory) {
-    return replica.read(names -> names.inodes().delegations().holder(directory));
+  private int holderOf(long inode) {
+    return replica.read(names -> names.inodes().delegations().holder(inode));
   }
 
-  /** Asks all living nodes for all their directories, unless they are being asked. */
+  /** Asks all living nodes for all their inodes, unless they are being asked. */
   @SuppressWarnings("FutureReturnValueIgnored") // after a failure, the next call asks again
   void recallAll() {
     int[] holders =
@@ -147,45 +149,43 @@ final class DelegationRecalls {
                 names.inodes().delegations().nodes().filter(names.nodes()::isLiving).toArray());
     for (int holder : holders) {
       if (returningAll.add(holder)) {
-        List<Long> held = replica.read(names -> names.inodes().directoriesDelegatedTo(holder));
-        CompletableFuture<Reply> done = CompletableFuture.completedFuture(FixedReplies.DONE);
-        (held.isEmpty() ? done : afterReturn(holder, held, () -> done))
+        recall(replica.read(names -> names.held().of(holder)))
             .whenComplete((reply, failure) -> returningAll.remove(holder));
       }
     }
   }
 
   private void ask(Awaited one) {
-    if (awaited.get(one.directory()) != one) {
+    if (awaited.get(one.inode()) != one) {
       return;
     }
-    int holder = holderOf(one.directory());
+    int holder = holderOf(one.inode());
     if (holder == 0) {
       end(one, Optional.empty());
       return;
     }
     if (replica.<Boolean>read(names -> names.nodes().isLiving(holder))) {
-      recall.send(holder, one.directories, one.byOthers);
+      recall.send(holder, one.inodes, one.byOthers);
     } else if (one.pausesForBackup-- <= 0
         || !replica.<Boolean>read(names -> names.awaitsJournalOf(holder))) {
-      end(one, Optional.of(away(one.directory(), holder)));
+      end(one, Optional.of(away(one.inode(), holder)));
       return;
     }
     term.schedule(PAUSE, () -> ask(one));
   }
 
-  private static Reply away(long directory, int holder) {
+  private static Reply away(long inode, int holder) {
     return FixedReplies.refusal(
         Errno.EIO,
         "inode "
-            + directory
+            + inode
             + " is in use by node "
             + holder
             + ", which is away and has not said what it changed there: 'regionfs status' says when it is released");
   }
 
   private void end(Awaited one, Optional<Reply> refusal) {
-    awaited.remove(one.directory());
+    awaited.remove(one.inode());
     one.outcome.complete(refusal);
   }
 
@@ -194,11 +194,12 @@ final class DelegationRecalls {
     boolean mayFree =
         operation.hasDelegated() || operation.hasExpireNode() || operation.hasAddNode();
     if (mayFree && !awaited.isEmpty()) {
-      List<Long> returned = operation.getDelegated().getReturnedList();
-      if (!returned.isEmpty() && awaited.values().stream().anyMatch(one -> one.byOthers)) {
-        shared.accept(returned);
+      for (Awaited one : heldBy(0)) {
+        if (one.byOthers && operation.hasDelegated()) {
+          shared.accept(List.of(one.inode()));
+        }
+        end(one, Optional.empty());
       }
-      heldBy(0).forEach(one -> end(one, Optional.empty()));
     }
   }
 
@@ -211,6 +212,6 @@ final class DelegationRecalls {
   }
 
   private List<Awaited> heldBy(int node) {
-    return awaited.values().stream().filter(one -> holderOf(one.directory()) == node).toList();
+    return awaited.values().stream().filter(one -> holderOf(one.inode()) == node).toList();
   }
 }

@@ -3,7 +3,6 @@ package io.regionfs.metaserver;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.metaserver.state.EvictionIndex;
 import io.regionfs.metaserver.state.EvictionSweep;
-import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.FileHealth;
@@ -14,7 +13,6 @@ import io.regionfs.proto.LostBytes;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -49,7 +47,7 @@ final class EvictionSweeper implements Passes.Work {
   private final Replica replica;
   private final EvictionIndex index;
   private final Evictor evictor;
-  private final DelegationRecalls delegations;
+
   private final LongSupplier clock;
   private final Passes sweeps;
 
@@ -62,9 +60,6 @@ final class EvictionSweeper implements Passes.Work {
   /** Files that were removed with their host, and that may still be open. */
   private final Set<Long> vanished = new HashSet<>();
 
-  /** Recalls of directories that have not ended. */
-  private int recalls;
-
   /** How long the steps of the last walk have taken. */
   private long walkNanos;
 
@@ -76,18 +71,14 @@ final class EvictionSweeper implements Passes.Work {
    * @param clock the time of day, in nanoseconds since 1970
    */
   EvictionSweeper(
-      Term term,
-      Replica replica,
-      EvictionIndex index,
-      Evictor evictor,
-      DelegationRecalls delegations,
-      LongSupplier clock) {
+      Term term, Replica replica, EvictionIndex index, Evictor evictor, LongSupplier clock) {
+
     this.term = term;
     this.sweeps = new Passes(term, this);
     this.replica = replica;
     this.index = index;
     this.evictor = evictor;
-    this.delegations = delegations;
+
     this.clock = clock;
   }
 
@@ -99,7 +90,7 @@ final class EvictionSweeper implements Passes.Work {
 
   /** Whether the index is about to get further files. */
   boolean isBehind() {
-    return sweeps.isAskedFor() || recalls > 0;
+    return sweeps.isAskedFor();
   }
 
   @Override
@@ -117,7 +108,7 @@ final class EvictionSweeper implements Passes.Work {
                   Math.max(
                       ttl * MILLIS_PER_TTL_SECOND,
                       IDLE_FACTOR * TimeUnit.NANOSECONDS.toMillis(walkNanos));
-              recall(sweep.delegated());
+
               return remove(sweep);
             });
   }
@@ -161,17 +152,6 @@ final class EvictionSweeper implements Passes.Work {
       LOG.warn("Expired and lost files are removed later: {}", Proposals.cause(failure).toString());
     }
     return replica.<Boolean>read(EvictionIndex::isNeeded) ? Duration.ofMillis(pauseMillis) : null;
-  }
-
-  /** If their holder is away, the next sweep asks again. */
-  private void recall(List<Long> directories) {
-    if (!directories.isEmpty()) {
-      recalls++;
-      var unused =
-          delegations
-              .afterReturn(0, directories, () -> soon().thenApply(swept -> FixedReplies.DONE))
-              .whenComplete((reply, failure) -> recalls--);
-    }
   }
 
   /** While no node lives, nobody can get EIO, and the hosts may all come back with their files. */

@@ -87,8 +87,8 @@ final class Evictions {
     this.term = term;
     this.replica = replica;
     this.hosts = new HostRoom(term, parts.leases);
-    this.evictor = new Evictor(term, replica, parts.proposals, parts.caches, index, nodes);
-    this.sweeper = new EvictionSweeper(term, replica, index, evictor, parts.delegations, this::now);
+    this.evictor = new Evictor(term, replica, parts, index, nodes);
+    this.sweeper = new EvictionSweeper(term, replica, index, evictor, this::now);
     this.quotaReserve = new Chore();
     this.nextHomes = new Chore();
     this.chosenHostAt = term.now() - LOADS_NANOS;
@@ -270,6 +270,11 @@ final class Evictions {
     return needed
         ? attempts(() -> underQuotas(operation, MOST_CHOICES), false)
         : CompletableFuture.completedFuture(false);
+  }
+
+  /** As {@link Evictor#needs}. */
+  boolean needs(long inode) {
+    return evictor.needs(inode);
   }
 
   boolean isNeeded() {

@@ -19,13 +19,15 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Removes chosen files: it has their leases recalled, commits the command, and tells their hosts to
- * free the memory.
+ * Removes chosen files: it has their delegations and leases recalled, commits the command, and
+ * tells their hosts to free the memory.
  */
 final class Evictor {
   /** The victims of one command, and their size in it. */
@@ -40,19 +42,23 @@ final class Evictor {
   private final Proposals proposals;
   private final CacheLeases caches;
   private final EvictionIndex index;
+  private final DelegationRecalls delegations;
   private final @Nullable NodeCalls nodes;
+
+  /** What was recalled for each command in progress. */
+  private final List<Set<Long>> recalled = new ArrayList<>();
 
   Evictor(
       Term term,
       Replica replica,
-      Proposals proposals,
-      CacheLeases caches,
+      Evictions.Parts parts,
       EvictionIndex index,
       @Nullable NodeCalls nodes) {
     this.term = term;
     this.replica = replica;
-    this.proposals = proposals;
-    this.caches = caches;
+    this.proposals = parts.proposals();
+    this.caches = parts.caches();
+    this.delegations = parts.delegations();
     this.index = index;
     this.nodes = nodes;
   }
@@ -96,10 +102,22 @@ final class Evictor {
     victims.forEach(victim -> used.put(victim.getInode(), lastUse(reason, victim)));
     Predicate<Victim> stillDue =
         victim -> used.getOrDefault(victim.getInode(), 0L) == lastUse(reason, victim);
-    return caches.guard(
-        Request.getDefaultInstance(),
-        operation(reason, victims),
-        () -> proposals.propose(operation(reason, victims.stream().filter(stillDue).toList())));
+    List<Long> held = replica.read(names -> names.held().neededFor(victims));
+    Set<Long> needed = Set.copyOf(held);
+    recalled.add(needed);
+    Supplier<CompletableFuture<Reply>> proposal =
+        () -> proposals.propose(operation(reason, victims.stream().filter(stillDue).toList()));
+    return delegations
+        .recall(held)
+        .thenCompose(
+            returned ->
+                caches.guard(Request.getDefaultInstance(), operation(reason, victims), proposal))
+        .whenComplete((reply, failure) -> recalled.remove(needed));
+  }
+
+  /** Whether the inode must not be delegated again yet. */
+  boolean needs(long inode) {
+    return recalled.stream().anyMatch(inodes -> inodes.contains(inode));
   }
 
   private long lastUse(EvictReason reason, Victim victim) {

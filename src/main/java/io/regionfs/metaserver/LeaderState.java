@@ -7,7 +7,7 @@ import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
 import io.regionfs.model.HeapLimit;
-import io.regionfs.proto.Acquire;
+import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.FileLock;
@@ -29,6 +29,8 @@ final class LeaderState {
   /** How often a command of the service that has failed is repeated, per duration of a lease. */
   private static final int ATTEMPTS_PER_LEASE = 10;
 
+  private static final Changes NO_CHANGES = new Changes();
+
   private final Term term;
 
   private final Admission admission;
@@ -38,6 +40,8 @@ final class LeaderState {
   private final CacheLeases caches;
   private final ProxyOpens opens;
   private final DelegationRecalls delegations;
+  private final JournalRecalls journals;
+  private final EndedExports exports;
   private final AllowanceRecalls allowances;
   private final AbsentHolders absent;
   private final Evictions evictions;
@@ -65,6 +69,8 @@ final class LeaderState {
     this.acquisitions = new AcquisitionPolicy(replica, term::now, options.sharedPause());
     this.delegations =
         new DelegationRecalls(term, replica, this::recallDirectories, acquisitions::returned);
+    this.journals = new JournalRecalls(term, replica, proposals, nodes);
+    this.exports = new EndedExports(term, replica, proposals, delegations);
     this.allowances = new AllowanceRecalls(term, replica, nodes);
     this.absent =
         new AbsentHolders(
@@ -76,7 +82,15 @@ final class LeaderState {
     this.opens = new ProxyOpens(term, replica, proposals);
     this.caches =
         new CacheLeases(
-            term, options.cacheLease(), replica, nodes, delegations, opens, this::opened, metrics);
+            term,
+            options.cacheLease(),
+            replica,
+            nodes,
+            delegations,
+            journals,
+            opens,
+            this::opened,
+            metrics);
     this.reconciler =
         nodes == null
             ? null
@@ -159,13 +173,25 @@ final class LeaderState {
       return reportReads(request);
     }
     return caches
-        .command(
-            request,
-            () ->
-                request.getOperation().hasAcquire()
-                    ? acquire(request)
-                    : propose(request, request.getOperation()))
+        .command(request, () -> begin(request, request.getOperation()))
         .thenApply(reply -> evictions.marked(request, reply));
+  }
+
+  private CompletableFuture<Reply> begin(Request request, Operation operation) {
+    return switch (operation.getOperationCase()) {
+      case ACQUIRE -> CompletableFuture.completedFuture(acquisitions.refusalOfTree());
+      case ACQUIRE_INODES -> acquire(request);
+      case END_EXPORT ->
+          exports
+              .recallNamesOf(operation.getEndExport())
+              .thenCompose(over -> propose(request, operation));
+      default -> propose(request, operation);
+    };
+  }
+
+  private boolean changesLimits(Operation operation) {
+    return (operation.hasSetQuota() || operation.hasRename())
+        && replica.<Boolean>read(names -> names.quotaHolders().changesLimits(operation));
   }
 
   /** If no access time moves, nothing is written to the log. */
@@ -262,8 +288,11 @@ final class LeaderState {
 
   /** Proposes the command again when delegated directories that it needs have been returned. */
   private CompletableFuture<Reply> proposeChecked(Request request, Operation operation) {
-    return allowances
-        .measured(request, operation)
+    // Holders may have made files and hard links that decide whether a tree can get other limits.
+    CompletableFuture<Void> known =
+        changesLimits(operation) ? journals.recallAll() : CompletableFuture.completedFuture(null);
+    return known
+        .thenCompose(sent -> allowances.measured(request, operation))
         .thenCompose(
             measured ->
                 caches.guard(request, operation, () -> proposals.propose(request, measured)))
@@ -286,37 +315,34 @@ final class LeaderState {
                 return CompletableFuture.completedFuture(
                     reply.toBuilder().setClock(Messages.time(term.timeOfDay())).build());
               }
-              return afterQuotaRecalls(request.getNode(), operation, reply);
+              return afterRecalls(operation, reply);
             });
   }
 
   /**
    * Holds back EDQUOT until nodes have returned their unused allowances, and files were evicted;
-   * the client then asks again. Holds back a change of limits until no node works under the earlier
-   * ones.
+   * the client then asks again. Holds back a change of limits or of eviction until no node works
+   * under the earlier ones.
    */
-  private CompletableFuture<Reply> afterQuotaRecalls(int asker, Operation operation, Reply reply) {
+  private CompletableFuture<Reply> afterRecalls(Operation operation, Reply reply) {
     if (reply.getErrno() == Errno.EDQUOT.code()) {
       return allowances
           .makeRoomFor(operation)
           .thenCompose(returned -> evictions.makeRoomFor(operation))
           .thenApply(made -> reply.toBuilder().setMadeRoom(made).build());
     }
-    boolean changedLimits =
-        reply.getErrno() == 0
-            && (operation.hasSetQuota() || operation.hasRename())
-            && replica.<Boolean>read(names -> names.quotaHolders().changedLimits(operation));
-    if (!changedLimits) {
+    if (reply.getErrno() != 0) {
       return CompletableFuture.completedFuture(reply);
     }
-    List<Long> held = replica.read(names -> names.quotaHolders().recharged(operation));
-    return delegations
-        .recallTrees(asker, held)
-        .thenCompose(returnedOrAway -> allowances.makeRoomFor(operation))
+    boolean limits = changesLimits(operation);
+    CompletableFuture<Void> returned =
+        delegations.recallTrees(
+            replica.read(names -> names.held().underOtherRulesAfter(operation)));
+    return (limits ? returned.thenCompose(over -> allowances.makeRoomFor(operation)) : returned)
         .thenApply(made -> reply); // a node that is away adds nothing
   }
 
-  /** A node that cannot get a directory now is told so without a command. */
+  /** A node that can get nothing now is told so without a command. */
   private CompletableFuture<Reply> acquire(Request request) {
     Reply known =
         replica.<@Nullable Reply>read(
@@ -324,16 +350,19 @@ final class LeaderState {
     if (known != null) {
       return CompletableFuture.completedFuture(known);
     }
-    Acquire asked = request.getOperation().getAcquire();
-    long directory =
+    AcquireInodes sent = request.getOperation().getAcquireInodes();
+    AcquireInodes asked =
+        sent.toBuilder().setTakesVital(sent.getTakesVital() || members.hasOnlyOne()).build();
+    int node = asked.getHolder().getNode();
+    List<Long> inodes =
         admission.isShort()
-            ? 0
-            : acquisitions.choose(asked, inode -> caches.isCachedByOthers(inode, asked.getNode()));
-    if (directory == 0) {
+            ? List.of()
+            : acquisitions.choose(asked, inode -> caches.isCachedByOthers(inode, node));
+    if (inodes.isEmpty() || inodes.stream().anyMatch(evictions::needs)) {
       return CompletableFuture.completedFuture(acquisitions.refusal(asked));
     }
-    Acquire chosen = asked.toBuilder().setDirectory(directory).build();
-    return propose(request, Operation.newBuilder().setAcquire(chosen).build());
+    AcquireInodes.Builder chosen = asked.toBuilder().clearInodes().addAllInodes(inodes);
+    return propose(request, Operation.newBuilder().setAcquireInodes(chosen).build());
   }
 
   private static boolean waitsForReturn(Reply reply) {
@@ -351,11 +380,14 @@ final class LeaderState {
     if (batch.getAllReturned() || sentByBackup || command.getOperation().hasSalvage()) {
       lookForUnsettled(); // files in delegated directories could not be settled before
     }
-    caches.changed(command, reply, changes);
+    // Nobody else can have cached or be waiting for what a holder has changed.
+    Changes seen = command.getOperation().hasDelegated() ? NO_CHANGES : changes;
+    caches.changed(command, reply, seen);
+    exports.applied(command.getOperation());
     opens.applied(command, reply);
     absent.applied(command.getOperation());
     evictions.applied(command, reply, changes);
-    for (FileLock granted : changes.granted()) {
+    for (FileLock granted : seen.granted()) {
       caches.tell(granted.getNode(), outbox -> outbox.tellOfLock(granted));
     }
     if (command.getOperation().hasDelegated()) {

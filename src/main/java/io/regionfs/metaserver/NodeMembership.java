@@ -158,7 +158,10 @@ final class NodeMembership {
                     .addAllDeadInodes(namespace.inodes().dead(node, MAX_DEAD_INODES))
                     .setNodesVersion(namespace.nodes().version())
                     .setTerm(term));
-    answer.setAllowsLeasedOpens(true).addAllCountedOpens(opens.toConfirm(node));
+    answer
+        .setAlone(hasOnlyOne())
+        .setAllowsLeasedOpens(true)
+        .addAllCountedOpens(opens.toConfirm(node));
     if (quotasVersion() != renew.getQuotasVersion()) {
       QuotaNotice quotas = replica.read(namespace -> notice(namespace.inodes().quotas()));
       answer.setQuotas(quotas);
@@ -178,6 +181,11 @@ final class NodeMembership {
       proposals.proposeUnanswered(
           Operation.newBuilder().setEndLapsedWrites(member.endOfLapsedWrites()).build());
     }
+  }
+
+  /** Nodes that are away count too. */
+  boolean hasOnlyOne() {
+    return replica.read(names -> names.nodes().all().size() == 1);
   }
 
   private long quotasVersion() {

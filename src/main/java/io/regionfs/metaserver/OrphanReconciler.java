@@ -116,7 +116,9 @@ final class OrphanReconciler implements Passes.Work {
     if (operation.hasEndLapsedWrites() || operation.hasForgetNode()) {
       look();
     }
-    if (operation.getDelegated().getReturnedCount() > 0
+    if (operation.getDelegated().getReturnedCount()
+                + operation.getDelegated().getReturnedInodesCount()
+            > 0
         && delegated.removeIf(file -> !isDelegated(file))) {
       look();
     }

@@ -7,7 +7,6 @@ import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -36,9 +35,7 @@ import java.util.function.Supplier;
  * </ol>
  *
  * <p>An existing file gets a fenced name only by a rename or a link. These commands have taken the
- * same steps for the file, and their fence stands until the other one covers it. A rename can also
- * move a whole directory into a tree that is being acquired. So acquisitions and renames between
- * directories wait for each other, in the order in which they began.
+ * same steps for the file, and their fence stands until the other one covers it.
  */
 final class RemovalFences {
   private static final CompletableFuture<Void> NOW = CompletableFuture.completedFuture(null);
@@ -55,19 +52,10 @@ final class RemovalFences {
   private static final class Fence {
     final Request request;
     final Operation operation;
-    final CompletableFuture<Void> lowered = new CompletableFuture<>();
 
     Fence(Request request, Operation operation) {
       this.request = request;
       this.operation = operation;
-    }
-
-    boolean acquires() {
-      return operation.hasAcquire();
-    }
-
-    boolean changesParent() {
-      return operation.getRename().getOldParent() != operation.getRename().getNewParent();
     }
   }
 
@@ -92,30 +80,10 @@ final class RemovalFences {
       return proposal.get();
     }
     Fence fence = new Fence(request, operation);
-    return raise(fence)
-        .thenCompose(turn -> recall(fence))
-        .thenCompose(files -> propose(fence, files, proposal))
-        .whenComplete(
-            (reply, failure) -> {
-              standing.remove(fence);
-              fence.lowered.complete(null);
-            });
-  }
-
-  /** The result completes when the earlier fences that this one waits for are lowered. */
-  private CompletableFuture<Void> raise(Fence fence) {
-    if (!fence.acquires() && !fence.changesParent()) {
-      standing.add(fence);
-      return NOW;
-    }
-    List<CompletableFuture<Void>> earlier = new ArrayList<>();
-    for (Fence other : standing) {
-      if (fence.acquires() ? other.changesParent() : other.acquires()) {
-        earlier.add(other.lowered);
-      }
-    }
     standing.add(fence);
-    return CompletableFuture.allOf(earlier.toArray(CompletableFuture<?>[]::new));
+    return Term.attempt(() -> recall(fence))
+        .thenCompose(files -> propose(fence, files, proposal))
+        .whenComplete((reply, failure) -> standing.remove(fence));
   }
 
   /** Completes with the command's files when nobody has a usable lease on them. */
@@ -134,7 +102,7 @@ final class RemovalFences {
       if (!opens.opensUnderLeases(silent.getKey())) {
         continue;
       }
-      if (fence.acquires()) {
+      if (fence.operation.hasAcquireInodes()) {
         Acquired.Builder none = Acquired.newBuilder().setPauseMillis(SILENT_PAUSE_MILLIS);
         return CompletableFuture.completedFuture(Reply.newBuilder().setAcquired(none).build());
       }

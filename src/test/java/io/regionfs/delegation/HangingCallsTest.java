@@ -100,7 +100,7 @@ class HangingCallsTest extends DelegationScript implements Service, JournalBacku
 
   @Override
   public Reply send(Operation.Builder operation) {
-    onCall(operation.hasAcquire() ? Call.ACQUIRE : Call.BATCH);
+    onCall(operation.hasAcquireInodes() ? Call.ACQUIRE : Call.BATCH);
     return real.send(operation);
   }
 

@@ -52,23 +52,24 @@ class LocalDirectoriesTest extends DelegationScript {
   }
 
   @Test
-  void whoLooksGetsItReturned() {
+  void whoChangesItGetsItReturned() {
     file(a, directory, "x");
     assertThat(names(b, directory)).containsExactly("x");
-    assertThat(holderOf(directory)).isEqualTo(NodeId.NONE);
     file(b, directory, "y");
+    assertThat(holderOf(directory)).isEqualTo(NodeId.NONE);
     file(a, directory, "z");
     assertThat(names(a, directory)).containsExactly("x", "y", "z");
     assertThat(names(b, directory)).containsExactly("x", "y", "z");
   }
 
   @Test
-  void aRenameAcrossReturnsIt() {
+  void aRenameAcrossReturnsOnlyTheFile() {
     InodeId x = file(a, directory, "x");
     a.metadata().rename(directory, Name.of("x"), InodeId.ROOT, Name.of("x"), 0);
     assertThat(a.metadata().lookup(InodeId.ROOT, Name.of("x")).inode()).isEqualTo(x);
     assertThat(names(a, directory)).isEmpty();
-    assertThat(holderOf(directory)).isEqualTo(NodeId.NONE);
+    assertThat(holderOf(directory)).isEqualTo(a.id());
+    assertThat(holderOf(x)).isEqualTo(NodeId.NONE);
   }
 
   /** Otherwise a node that is killed in between would have a file whose bytes seem lost. */
@@ -155,6 +156,8 @@ class LocalDirectoriesTest extends DelegationScript {
     InodeId below = mkdir(a, directory, "below");
     InodeId x = file(a, below, "x");
     a.metadata().setXattr(x, new byte[] {'u', '.', 'a'}, new byte[] {7}, 0);
+    cluster.pass(Duration.ofSeconds(3)); // then a look ends the delegation
+
     assertThat(names(b, directory)).containsExactly("below");
     assertThat(names(b, below)).containsExactly("x");
     acquire(b, directory);
@@ -184,7 +187,6 @@ class LocalDirectoriesTest extends DelegationScript {
     assertThat(a.metadata().lookup(directory, Name.of("y")).mode()).isEqualTo(0700);
   }
 
-  /** They are returned before, because the service needs their state. */
   @Test
   void aDirectoryIsAcquiredAlthoughTheNodeHasPartsOfIt() {
     names(b, directory);

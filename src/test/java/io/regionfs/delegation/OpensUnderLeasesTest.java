@@ -202,7 +202,7 @@ class OpensUnderLeasesTest extends DelegationScript {
   }
 
   @Test
-  void aDirectoryIsNotDelegatedWhileAnotherNodeReadsInIt() {
+  void aDirectoryIsDelegatedWithoutTheFileThatAnotherNodeReads() {
     InodeId directory = other.makeDirectory(ROOT, OTHER, 0755, CALLER).inode();
     other.rename(ROOT, NAME, directory, NAME, 0);
     OpenFile open = openSilently(reader, file);
@@ -210,8 +210,9 @@ class OpensUnderLeasesTest extends DelegationScript {
     for (int i = 0; i < 100; i++) {
       worker.makeFile(directory, Name.of("made" + i), 0644, CALLER);
     }
-    assertThat(holderOf(directory)).isEqualTo(NodeId.NONE);
+    assertThat(holderOf(file)).isEqualTo(NodeId.NONE);
     worker.unlink(directory, NAME);
+    assertThat(holderOf(directory)).isNotEqualTo(NodeId.NONE);
     assertLivesUntilClosed(open);
   }
 

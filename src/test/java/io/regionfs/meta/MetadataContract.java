@@ -679,9 +679,8 @@ public abstract class MetadataContract {
           public void forget(InodeId inode) {}
 
           @Override
-          public void recalled(InodeId inode) {
-            told.add(inode);
-          }
+          public void recalled(InodeId inode) { if (!inode.equals(top)) { // which the other node may acquire
+ told.add(inode); } }
 
           @Override
           public void forgetAll() {}

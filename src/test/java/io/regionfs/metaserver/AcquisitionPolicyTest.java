@@ -4,10 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.metaserver.state.Tree;
-import io.regionfs.proto.Acquire;
+import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.JournalEpoch;
 import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
@@ -52,9 +53,24 @@ class AcquisitionPolicyTest {
         replica.apply(Command.newBuilder().setNewInode(++lastInode).setOperation(create).build()));
   }
 
+  /** The highest directory that the node gets; 0: none. */
   private long choice(long directory) {
-    Acquire acquire = Acquire.newBuilder().setNode(NODE).setDirectory(directory).build();
-    return policy.choose(acquire, inode -> false);
+    return choice(directory, 0);
+  }
+
+  private long choice(long directory, long cached) {
+    return chosen(directory, cached).stream().min(Long::compare).orElse(0L);
+  }
+
+  private List<Long> chosen(long directory, long cached) {
+    AcquireInodes request =
+        AcquireInodes.newBuilder()
+            .setHolder(JournalEpoch.newBuilder().setNode(NODE))
+            .setDirectory(directory)
+            .setMostInodes(9)
+            .setMostNames(9)
+            .build();
+    return policy.choose(request, inode -> inode == cached);
   }
 
   private void pass(Duration time) {
@@ -64,9 +80,7 @@ class AcquisitionPolicyTest {
   @Test
   void aNodeGetsTheHighestDirectoryThatIsFree() {
     assertThat(choice(low)).isEqualTo(top);
-    Acquire acquire = Acquire.newBuilder().setNode(NODE).setDirectory(low).build();
-    assertThat(policy.choose(acquire, inode -> inode == top)).isEqualTo(middle);
-    assertThat(policy.choose(acquire, inode -> inode == low)).isZero();
+    assertThat(choice(low, top)).isEqualTo(middle);
     assertThat(choice(Tree.ROOT)).isZero();
   }
 
@@ -74,7 +88,7 @@ class AcquisitionPolicyTest {
   void whatIsNeededElsewhereStaysLongerEachTime() {
     policy.returned(List.of(middle));
     assertThat(choice(middle)).isZero();
-    assertThat(choice(top)).as("contains it").isZero();
+    assertThat(chosen(top, 0)).containsExactly(top);
     assertThat(choice(low)).isEqualTo(low);
     pass(PAUSE);
     assertThat(choice(middle)).isEqualTo(top);
@@ -109,6 +123,12 @@ class AcquisitionPolicyTest {
     pass(PAUSE.dividedBy(2));
     look(NODE, middle);
     assertThat(choice(low)).isEqualTo(low);
+    assertThat(chosen(middle, 0)).as("a look does not count against a change").contains(middle);
+
+    Operation.Builder create =
+        Operation.newBuilder().setCreate(Tree.creation(middle, "x", FileType.FILE_TYPE_FIFO));
+    policy.used(Request.newBuilder().setNode(NODE + 1).setOperation(create).build());
+    pass(PAUSE.dividedBy(2));
     assertThat(choice(middle)).isZero();
     pass(PAUSE);
     assertThat(choice(middle)).isEqualTo(top);

@@ -6,9 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.Errno;
-import io.regionfs.proto.Acquire;
+import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.JournalEpoch;
 import io.regionfs.proto.Link;
 import io.regionfs.proto.LookupQuery;
 import io.regionfs.proto.Membership;
@@ -133,11 +134,17 @@ class RemovalFencesTest extends ServiceFixture<ElectedLog> {
                 .setNewName(Tree.bytes(newName)));
   }
 
-  private List<Reply> acquire() {
-    return command(
-        Operation.newBuilder()
-            .setAcquire(
-                Acquire.newBuilder().setNode(worker.id).setJournal(1).setDirectory(directory)));
+  private List<Long> acquire(long needed) {
+    AcquireInodes.Builder request =
+        AcquireInodes.newBuilder()
+            .setHolder(JournalEpoch.newBuilder().setNode(worker.id).setJournal(1).setEpoch(1))
+            .setDirectory(directory)
+            .addInodes(needed)
+            .setMostInodes(9)
+            .setMostNames(9);
+    return done(command(Operation.newBuilder().setAcquireInodes(request)))
+        .getAcquired()
+        .getInodesList();
   }
 
   private Reply ask(Reader node, Query.Builder query) {
@@ -282,19 +289,15 @@ class RemovalFencesTest extends ServiceFixture<ElectedLog> {
   }
 
   @Test
-  void aTreeIsNotDelegatedWithAnOpenFileThatIsMovedIntoIt() {
-    long inner = make(make(ROOT, "e", FileType.FILE_TYPE_DIRECTORY), "f", FileType.FILE_TYPE_FILE);
+  void aFileIsNotDelegatedWhileASilentNodeMayHaveItOpen() {
+    long inner = make(directory, "f", FileType.FILE_TYPE_FILE);
     open(inner);
     reader.silent = true;
     outwaitCacheLeases();
-    log.applyAtOnce(false);
-    command(rename("e", directory, "e"));
-    List<Reply> acquired = acquire();
-    log.applyAtOnce(true);
-    log.applyAll();
-    assertThat(done(acquired).getAcquired().getDirectory()).isZero();
+    assertThat(acquire(inner)).isEmpty();
+
     reader.open.clear();
     reader.silent = false;
-    await(() -> done(acquire()).getAcquired().getDirectory() == directory);
+    await(() -> acquire(inner).contains(inner));
   }
 }

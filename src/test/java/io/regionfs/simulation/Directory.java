@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
@@ -290,9 +291,14 @@ final class Directory {
   void keepOpenForAWhile(NodeHost.Node node, Faults faults) throws InterruptedException {
     long lostLeases = node.membership().lostLeases();
     Attributes file = lookUp(node, scheduler.random.nextInt(2)).orElse(null);
-    if (file == null) {
-      return;
+    if (file != null) {
+      keepOpen(node, file, scheduler, () -> faults.mayHaveCostALease(node, lostLeases));
     }
+  }
+
+  static void keepOpen(
+      NodeHost.Node node, Attributes file, Scheduler scheduler, BooleanSupplier leaseLost)
+      throws InterruptedException {
     boolean opened = false;
     try (OpenFile open = node.files().open(file.inode(), Program.O_RDONLY, Program.CALLER)) {
       opened = true;
@@ -300,8 +306,8 @@ final class Directory {
       var unused = node.files().attributes(file.inode());
       open.flush(1);
     } catch (FsException e) {
-      if (opened && e.errno() != Errno.EIO && !faults.mayHaveCostALease(node, lostLeases)) {
-        throw new AssertionError(nameOf(file) + " is gone under " + node, e);
+      if (opened && e.errno() != Errno.EIO && !leaseLost.getAsBoolean()) {
+        throw new AssertionError("file " + file.inode() + " is gone under " + node, e);
       }
     }
   }

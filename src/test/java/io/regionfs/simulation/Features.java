@@ -25,6 +25,7 @@ record Features(
     boolean powerLoss) {
   enum Load {
     NAMES(2),
+    JOBS(2),
     QUOTA_OF_FILES(1),
     APPENDS(4),
     OVERWRITES(3),

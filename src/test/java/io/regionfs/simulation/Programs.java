@@ -35,7 +35,7 @@ final class Programs implements Faults.Losses {
 
   private boolean ending;
 
-  private record Files(FileTree shared, LimitedTree limited) {}
+  private record Files(FileTree shared, LimitedTree limited, Jobs jobs) {}
 
   private interface Step {
     void take() throws InterruptedException;
@@ -61,6 +61,9 @@ final class Programs implements Faults.Losses {
     if (features.loads().contains(Features.Load.QUOTA_OF_FILES)) {
       repeat(node, () -> made.limited.change(node));
     }
+    if (features.loads().contains(Features.Load.JOBS)) {
+      useJobs(node, made.jobs);
+    }
     if (!features.fileLoads().isEmpty()) {
       useBytes(node, made.shared);
     }
@@ -77,6 +80,19 @@ final class Programs implements Faults.Losses {
     if (scheduler.oneIn(2)) {
       repeat(node, () -> watched.readValue(node));
     }
+  }
+
+  private void useJobs(NodeHost.Node node, Jobs jobs) {
+    for (int i = 0; i < onEachNode; i++) {
+      repeat(
+          node,
+          () -> {
+            jobs.work(node);
+            faults.rest(
+                node.process(), scheduler.someNanos(Duration.ofMillis(100), Duration.ofSeconds(5)));
+          });
+    }
+    repeat(node, () -> jobs.watch(node, faults));
   }
 
   private void useBytes(NodeHost.Node node, FileTree tree) {
@@ -112,7 +128,8 @@ final class Programs implements Faults.Losses {
         new Files(
             new FileTree(cluster, features, faults, node, make(node, InodeId.ROOT, "/files")),
             new LimitedTree(
-                node, limited, scheduler, cluster.consensus::expiries, features.needsSync()));
+                node, limited, scheduler, cluster.consensus::expiries, features.needsSync()),
+            new Jobs(node, make(node, InodeId.ROOT, "/jobs"), scheduler, features.powerLoss()));
     node.files().sync();
     return made;
   }
@@ -208,6 +225,9 @@ final class Programs implements Faults.Losses {
       NodeHost.Node node = host.node();
       start(node, () -> directories.forEach(directory -> directory.readAll(node)));
       start(node, () -> made.limited.check(node));
+      if (features.loads().contains(Features.Load.JOBS)) {
+        start(node, () -> made.jobs.check(node));
+      }
       start(node, () -> made.shared.readAll(new Program(node)));
     }
   }

@@ -36,14 +36,13 @@ public final class BackupNeeds {
     return most;
   }
 
-  /** Looks at all inodes. Returns the directories that need backups, or in which something does. */
+  /** Looks at all inodes. Returns those that need backups. */
   public List<Long> count() {
     most = 0;
     List<Long> found = new ArrayList<>();
     for (Inode one = inodes.table().after(0); one != null; one = inodes.table().after(one.id)) {
       most = Math.max(most, of(one));
-      if (one instanceof Directory directory
-          && (of(one) > 0 || !directory.visitAfter(0, entry -> of(entry.inode) == 0))) {
+      if (of(one) > 0) {
         found.add(one.id);
       }
     }

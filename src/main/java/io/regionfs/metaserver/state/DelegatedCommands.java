@@ -5,16 +5,17 @@ import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Acquire;
+import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
-import io.regionfs.proto.DelegatedPartQuery;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.JournalEpoch;
 import io.regionfs.proto.Operation;
-import io.regionfs.proto.Rename;
 import io.regionfs.proto.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -78,6 +79,7 @@ final class DelegatedCommands {
       return FixedReplies.DONE; // a backup knows only the commands
     }
     batch.getReturnedList().forEach(this::returned);
+    returnInodes(batch);
     holder.setIdle(batch.getIdle());
     if (!batch.hasAllowances()) {
       return FixedReplies.DONE;
@@ -87,7 +89,65 @@ final class DelegatedCommands {
         .build();
   }
 
-  /** A directory is returned with the files that have their names in it. */
+  private void returnInodes(Delegated batch) {
+    for (long inode : batch.getReturnedInodesList()) {
+      if (delegations.holder(inode) == batch.getNode()) {
+        delegations.remove(inode);
+      }
+    }
+  }
+
+  /** Delegates those of the chosen inodes that are still free. */
+  Reply acquire(AcquireInodes acquire, boolean living, long now) {
+    List<Long> free =
+        acquire.getInodesList().stream()
+            .distinct()
+            .filter(id -> isFreeFor(acquire, inodes, inodes.find(id)))
+            .toList();
+    if (!living || free.isEmpty() || !delegations.add(free, acquire.getHolder())) {
+      return FixedReplies.DONE;
+    }
+    // Whoever has any of this cached has to drop it before the node hears of this.
+    free.forEach(inodes::noteChanged);
+    return Reply.newBuilder()
+        .setAcquired(Acquired.newBuilder().addAllInodes(free).setTime(now))
+        .build();
+  }
+
+  static boolean isFreeFor(AcquireInodes acquire, Inodes inodes, @Nullable Inode inode) {
+    return inode != null
+        && isFreeFor(acquire.getHolder().getNode(), inodes, inode)
+        && (acquire.getReplicatesJournal() || !JournalBackupCommands.concern(inode))
+        && (acquire.getTakesVital() || !isVital(inodes, inode));
+  }
+
+  /**
+   * Whether other hosts must be able to use the directory as soon as its holder is known to be
+   * lost.
+   */
+  static boolean isVital(Inodes inodes, Inode inode) {
+    return inode instanceof Directory directory
+        && (isRoot(directory) || EvictionRule.of(inodes, directory).applies());
+  }
+
+  /** Whether neither another node nor the service has business with the inode. */
+  static boolean isFreeFor(int node, Inodes inodes, Inode inode) {
+    Opens opens = inode.opens;
+    boolean alone =
+        opens == null
+            || (opens.nodes().equals(List.of(node)) && !opens.isShared() && opens.locks() == null);
+    boolean known = !inode.isAtHome() || (opens != null && opens.isWritten());
+    return alone
+        && known
+        && inode.links > 0
+        && !inodes.delegations().isDelegated(inode.id)
+        && !CacheCommands.isCached(inode)
+        && PlacementXattrs.stripe(inode).isEmpty()
+        && !inode.layout().hasSeveralParts()
+        && inodes.exports().find(inode.id) == null;
+  }
+
+  /** A node of an older release returns a directory with the files that have their names in it. */
   private void returned(long inode) {
     delegations.remove(inode);
     if (inodes.find(inode) instanceof Directory directory) {
@@ -112,10 +172,11 @@ final class DelegatedCommands {
         living && inodes.find(acquire.getDirectory()) instanceof Directory top && !isRoot(top)
             ? DirectoryTree.delegableTo(acquire, inodes, top, false)
             : null;
-    if (tree == null || !delegations.add(tree.numbers(), node, acquire.getJournal())) {
+    JournalEpoch holder =
+        JournalEpoch.newBuilder().setNode(node).setJournal(acquire.getJournal()).build();
+    if (tree == null || !delegations.add(tree.numbers(), holder)) {
       return Reply.newBuilder().setAcquired(Acquired.getDefaultInstance()).build();
     }
-    // Whoever has any of this cached has to drop it before the node hears of this.
     tree.numbers().forEach(inodes::noteChanged);
     return Reply.newBuilder()
         .setAcquired(Acquired.newBuilder().setDirectory(acquire.getDirectory()).setTime(now))
@@ -124,18 +185,6 @@ final class DelegatedCommands {
 
   private static boolean isRoot(Directory directory) {
     return directory.parent == directory.id;
-  }
-
-  /** What is in a directory that a node has acquired and not changed yet. */
-  Reply part(DelegatedPartQuery query) {
-    long id = query.getDirectory();
-    if (delegations.holder(id) != query.getNode()
-        || !(inodes.find(id) instanceof Directory directory)) {
-      throw new RefusedException(Errno.ENOENT, "directory " + id + " is not delegated to the node");
-    }
-    return Reply.newBuilder()
-        .setPart(DirectoryTree.whole(inodes, directory).record(inodes.quotas()))
-        .build();
   }
 
   /** Directories of an earlier run, whose journal nobody has, are returned without one. */
@@ -147,6 +196,7 @@ final class DelegatedCommands {
       delegations.release(batch.getNode());
       return;
     }
+    returnInodes(batch);
     for (long inode : batch.getReturnedList()) {
       if (delegations.holder(inode) == batch.getNode()) {
         if (batch.getUnused()) {
@@ -161,7 +211,7 @@ final class DelegatedCommands {
   private Directory topOf(long inode) {
     long found = inodes.find(inode) instanceof Directory ? inode : directoryOf(inode);
     Directory top = inodes.directory(found);
-    while (delegations.isDelegated(top.parent)) {
+    while (delegations.isDelegated(top.parent) && !delegations.isHeldSingly(top.parent)) {
       top = inodes.directory(top.parent);
     }
     return top;
@@ -208,12 +258,6 @@ final class DelegatedCommands {
     }
     List<Long> held = new ArrayList<>();
     switch (operation.getOperationCase()) {
-      case REMOVE -> add(held, operation.getRemove().getParent(), operation.getRemove().getName());
-      case RENAME -> {
-        Rename rename = operation.getRename();
-        add(held, rename.getOldParent(), rename.getOldName());
-        add(held, rename.getNewParent(), rename.getNewName());
-      }
       case ACQUIRE -> held.addAll(heldWithin(operation.getAcquire()));
       case SALVAGE -> {
         add(held, InodeId.ROOT.value(), SalvageCommand.directoryOf(operation.getSalvage()));
@@ -221,8 +265,14 @@ final class DelegatedCommands {
       }
       case OPEN_FILES -> {} // it leaves out what is delegated
       case SET_QUOTA -> {} // the leader recalls everything below the directory afterwards
-      default -> NamedInodes.of(operation).forEach(inode -> add(held, inode));
+      default -> Footprint.of(inodes, operation).forEach(inode -> add(held, inode));
     }
+    for (long directory : Footprint.between(inodes, operation)) {
+      if (delegations.isHeldSingly(directory)) {
+        held.add(directory);
+      }
+    }
+    held.removeIf(inode -> delegations.permits(operation.getForwarded(), inode));
     return held;
   }
 

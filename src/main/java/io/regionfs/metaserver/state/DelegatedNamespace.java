@@ -1,16 +1,17 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.meta.Revision;
+import io.regionfs.model.InodeId;
 import io.regionfs.proto.AddNode;
-import io.regionfs.proto.Close;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.DelegatedPart;
+import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.FileLock;
+import io.regionfs.proto.FileType;
 import io.regionfs.proto.Link;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
-import io.regionfs.proto.Rename;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SnapshotInode;
 import io.regionfs.proto.SnapshotMember;
@@ -20,6 +21,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -27,9 +29,7 @@ import org.jspecify.annotations.Nullable;
  * The part of the namespace that is delegated to a node, for this node. It applies commands exactly
  * as the metadata service does later. Not safe for use by several threads.
  *
- * <p>It consists of directories and everything in them: whoever holds a directory also holds the
- * directories below it. Only files with several names in different directories could break this, so
- * they are not made here.
+ * <p>A directory is here with all its names, but not always with their inodes.
  */
 public final class DelegatedNamespace {
   private final int node;
@@ -38,6 +38,9 @@ public final class DelegatedNamespace {
 
   /** Inodes that commands here have removed, but that the service may still have. */
   private final Set<Long> removed = new HashSet<>();
+
+  /** The directories from which files may be evicted. Those that say so need not be here. */
+  private final Set<Long> evicting = new LinkedHashSet<>();
 
   private final BackupNeeds backups = new BackupNeeds(inodes);
 
@@ -58,32 +61,59 @@ public final class DelegatedNamespace {
                 .build());
   }
 
-  /** Adds a directory that has just been made, and so is empty. */
-  public void add(SnapshotInode directory) {
-    InodeRecords.restore(namespace, directory);
-    backups.added(directory.getId());
+  /** Adds an inode without names in it, such as a directory that has just been made. */
+  public void add(SnapshotInode inode) {
+    InodeRecords.restore(namespace, inode);
+    backups.added(inode.getId());
   }
 
-  /**
-   * Adds an existing directory with everything below it, exactly as the service has it. None of it
-   * may be here.
-   */
+  /** Adds existing inodes exactly as the service has them. None of them may be here. */
   public void add(DelegatedPart part) {
-    part.getInodesList().forEach(inode -> InodeRecords.restore(namespace, inode));
+    part.getInodesList().forEach(this::add);
     part.getEntriesList().forEach(entries -> InodeRecords.restore(namespace, entries));
     for (SnapshotInode inode : part.getInodesList()) {
-      backups.added(inode.getId());
-      if (inodes.find(inode.getId()) instanceof Directory directory) {
-        inodes.noteNames(directory);
-      }
+      noteNames(inode.getId());
     }
     // New files have to know their quota. The limits are the service's business.
     part.getLimitedList().forEach(id -> inodes.quotas().ofDirectory(id).maxInodes = Long.MAX_VALUE);
+    evicting.addAll(part.getEvictingList());
   }
 
-  /** What is here of a directory and below it, as the service would record it. */
-  DelegatedPart record(long directory) {
-    return DirectoryTree.whole(inodes, inodes.directory(directory)).record(inodes.quotas());
+  /** Lets the files that were added after their directory know it. */
+  public void noteNames(long directory) {
+    if (inodes.find(directory) instanceof Directory found) {
+      inodes.noteNames(found);
+    }
+  }
+
+  /** Takes what a forwarded command has made of a directory. Returns false if that is not told. */
+  public boolean follow(long id, DelegatedPart changes) {
+    Directory directory = inodes.directory(id);
+    boolean told = false;
+    for (int i = 0; i < changes.getInodesCount(); i++) {
+      if (changes.getInodes(i).getId() == id) {
+        directory.followNames(changes.getInodes(i));
+        follow(directory, changes.getEntries(i).getEntries(0));
+        told = true;
+      }
+    }
+    return told;
+  }
+
+  private static void follow(Directory directory, DirectoryEntry now) {
+    Entry before = directory.find(now.getName());
+    if (now.getInode() != 0) {
+      Entry entry = before != null ? before : directory.add(now.getName(), now.getInode());
+      entry.inode = now.getInode();
+      entry.setType(now.getType());
+    } else if (before != null) {
+      directory.remove(before);
+    }
+  }
+
+  /** Inodes that are here, as the service would record them. */
+  DelegatedPart record(List<Long> wanted) {
+    return DelegatedRecords.of(inodes, wanted, 0);
   }
 
   public BackupNeeds backups() {
@@ -107,6 +137,7 @@ public final class DelegatedNamespace {
 
   /** The service has carried out all commands. */
   public void committed() {
+    removed.forEach(evicting::remove);
     removed.clear();
   }
 
@@ -119,57 +150,82 @@ public final class DelegatedNamespace {
         || (namespace.isOnlyWriter(inode, node) && !namespace.hasBytesAt(inode, node));
   }
 
-  /** Whether the command concerns only what is here. */
-  public boolean covers(Operation operation) {
+  /** The command's {@link Footprint}, as far as it can be seen from here. */
+  public List<Long> footprint(Operation operation) {
+    List<Long> named = Footprint.of(inodes, operation);
+    List<Long> between = Footprint.between(inodes, operation);
+    return between.isEmpty() ? named : Stream.concat(named.stream(), between.stream()).toList();
+  }
+
+  public boolean knowsAll(List<Long> footprint) {
+    for (long inode : footprint) {
+      if (!knows(inode)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Whether the outcome of the command depends only on its footprint. */
+  public boolean isLocal(Operation operation) {
     return switch (operation.getOperationCase()) {
-      case CREATE -> covers(operation.getCreate());
-      case LINK -> covers(operation.getLink());
-      case REMOVE -> knows(operation.getRemove().getParent());
-      case RENAME -> covers(operation.getRename());
-      case SET_ATTRIBUTES -> knows(operation.getSetAttributes().getInode());
-      case SET_XATTR ->
-          knows(operation.getSetXattr().getInode())
-              && !operation.getSetXattr().getName().equals(PlacementXattrs.REPLICAS)
+      // Whether a new file is striped depends on other nodes, which only the service knows.
+      case CREATE ->
+          !operation.getCreate().hasExporter()
+              && operation.getCreate().getLayout().getPartsCount() <= 1;
+      case LINK -> isLocal(operation.getLink());
+      case RENAME -> staysUnderItsRules(operation);
+      case SET_XATTR, REMOVE_XATTR ->
+          !operation.getSetXattr().getName().equals(PlacementXattrs.REPLICAS)
               && !operation.getSetXattr().getName().equals(PlacementXattrs.STRIPE)
-              && !EvictionRule.isAttribute(operation.getSetXattr().getName());
-      case REMOVE_XATTR ->
-          knows(operation.getRemoveXattr().getInode())
-              && !EvictionRule.isAttribute(operation.getRemoveXattr().getName());
-      case OPEN -> knows(operation.getOpen().getInode());
-      case CLOSE -> knows(operation.getClose().getInode());
-      case CLOSE_FILES ->
-          operation.getCloseFiles().getClosesList().stream()
-              .map(Close::getInode)
-              .allMatch(this::knows);
-      case SETTLE -> knows(operation.getSettle().getInode());
-      case LOCK -> knows(operation.getLock().getInode());
-      case CANCEL_LOCK -> knows(operation.getCancelLock().getInode());
-      case END_LOCKS -> knows(operation.getEndLocks().getInode());
+              && !EvictionRule.isChangedBy(operation);
+      case LOCK -> !namespace.locks().mayDeadlock(operation.getLock());
+      case REMOVE, SET_ATTRIBUTES, OPEN, CLOSE, CLOSE_FILES, SETTLE, CANCEL_LOCK, END_LOCKS -> true;
       default -> false;
     };
   }
 
-  /** Whether a new file is striped depends on other nodes, which only the service knows. */
-  private boolean covers(Create create) {
-    return knows(create.getParent())
-        && !create.hasExporter()
-        && create.getLayout().getPartsCount() <= 1;
-  }
-
-  /** The first name of a file may be given here, but no further ones. */
-  private boolean covers(Link link) {
+  private boolean isLocal(Link link) {
     Inode inode = inodes.find(link.getInode());
-    return knows(link.getParent())
-        && inode != null
-        && inode.links == 0
-        && staysUnder(inode.quota, link.getParent());
+    return inode == null || staysUnder(inode.quota, link.getParent());
   }
 
-  private boolean covers(Rename rename) {
-    return knows(rename.getOldParent())
-        && knows(rename.getNewParent())
-        && (!holds(rename.getOldParent())
-            || staysUnder(within(rename.getOldParent()), rename.getNewParent()));
+  private boolean staysUnderItsRules(Operation rename) {
+    long from = rename.getRename().getOldParent();
+    long to = rename.getRename().getNewParent();
+    return !holds(from)
+        || !holds(to)
+        || (staysUnder(within(from), to)
+            && (evicting.contains(from) == evicting.contains(to)
+                || Footprint.movedDirectories(inodes, rename).isEmpty()));
+  }
+
+  /** Whether the command makes or opens for writing what may be evicted. */
+  public boolean isEvictable(Operation operation) {
+    return !evicting.isEmpty()
+        && (operation.hasCreate()
+            ? evicting.contains(operation.getCreate().getParent())
+            : operation.getOpen().getWrite()
+                && evicting.contains(directoryOf(operation.getOpen().getInode())));
+  }
+
+  /** See {@link DelegatedCommands#isVital}. */
+  public boolean isVital(long directory) {
+    return directory == InodeId.ROOT.value() || evicting.contains(directory);
+  }
+
+  public boolean holdsVital() {
+    return !evicting.isEmpty() || holds(InodeId.ROOT.value());
+  }
+
+  public List<Long> vital() {
+    return Stream.concat(Stream.of(InodeId.ROOT.value()), evicting.stream()).toList();
+  }
+
+  /** The inode itself, unless it is a file that is known to be in a directory here. */
+  public long directoryOf(long id) {
+    Inode inode = inodes.find(id);
+    return inode == null || inode.isDirectory() || inode.namedIn == null ? id : inode.namedIn.id;
   }
 
   /** Only the service knows whether another quota has room for what gets a name under it. */
@@ -190,48 +246,6 @@ public final class DelegatedNamespace {
   public @Nullable QuotaScope scopeOf(long id) {
     Inode inode = inodes.find(id);
     return inode == null ? null : new QuotaScope(inode.quota, inode.uid);
-  }
-
-  /** The directories in which a command changes names. */
-  public static List<Long> directoriesIn(Operation operation) {
-    return switch (operation.getOperationCase()) {
-      case CREATE -> List.of(operation.getCreate().getParent());
-      case LINK -> List.of(operation.getLink().getParent());
-      case REMOVE -> List.of(operation.getRemove().getParent());
-      case RENAME ->
-          Stream.of(operation.getRename().getOldParent(), operation.getRename().getNewParent())
-              .distinct()
-              .toList();
-      default -> List.of();
-    };
-  }
-
-  /**
-   * The directories here that this command names or whose files it names. If it is not {@link
-   * #covers covered}, they have to be returned before the service can carry it out.
-   */
-  public List<Long> namedBy(Operation operation) {
-    List<Long> named = new ArrayList<>();
-    NamedInodes.of(operation).forEach(inode -> add(named, inode));
-    return named;
-  }
-
-  /** The directories that have to be returned so that others can use this inode. */
-  public List<Long> directoriesOf(long inode) {
-    List<Long> found = new ArrayList<>();
-    add(found, inode);
-    return found;
-  }
-
-  private void add(List<Long> named, long id) {
-    Inode inode = inodes.find(id);
-    if (inode instanceof Directory) {
-      named.add(id);
-    } else if (inode != null && inode.links == 0) {
-      named.addAll(directories()); // it leaves with any of them
-    } else if (inode != null) {
-      inodes.forEachNameOf(inode, (directory, entry) -> named.add(directory.id));
-    }
   }
 
   /** Whether the query can be answered from what is here. */
@@ -263,6 +277,10 @@ public final class DelegatedNamespace {
     namespace.mutations().end();
     inodes.forgetDead();
     backups.added(command.getNewInode());
+    if (isEvictable(command.getOperation())
+        && inodes.find(command.getNewInode()) instanceof Directory made) {
+      evicting.add(made.id);
+    }
     return reply;
   }
 
@@ -271,17 +289,10 @@ public final class DelegatedNamespace {
     return namespace.changes().granted();
   }
 
-  /**
-   * A directory with the directories above it that are here. They can only be returned together.
-   */
-  public List<Long> withAncestors(long directory) {
-    List<Long> all = new ArrayList<>();
-    long id = directory;
-    while (inodes.find(id) instanceof Directory found) {
-      all.add(id);
-      id = found.parent;
-    }
-    return all;
+  /** The nearest directory above this one that is not here, or else the root. */
+  public long firstAbsentAbove(long directory) {
+    List<Long> way = Footprint.wayUp(inodes, directory);
+    return way.get(way.size() - 1);
   }
 
   /** The parent of a directory that is here; 0 for any other inode. */
@@ -289,42 +300,37 @@ public final class DelegatedNamespace {
     return inodes.find(directory) instanceof Directory found ? found.parent : 0;
   }
 
-  /** The files that are open and have no name. They leave with any directory. */
-  public List<Long> nameless() {
-    return inodes.nameless();
-  }
-
-  /**
-   * The inodes that leave with directories: the directories themselves, the files in them, and all
-   * files without a name that are open.
-   */
-  public List<Long> leavingWith(Collection<Long> directories) {
-    Set<Long> leaving = new LinkedHashSet<>();
-    for (long directory : directories) {
-      if (inodes.find(directory) instanceof Directory found) {
-        leaving.add(directory);
-        found.visitAfter(0, entry -> isDirectory(entry.inode) || addTo(leaving, entry.inode));
+  /** Those of the inodes that are here, each directory after the files in it. */
+  public List<Long> withFiles(Collection<Long> wanted) {
+    Set<Long> all = new LinkedHashSet<>();
+    for (long id : wanted) {
+      if (inodes.find(id) instanceof Directory directory) {
+        directory.visitAfter(
+            0,
+            entry -> {
+              if (entry.type() != FileType.FILE_TYPE_DIRECTORY && holds(entry.inode)) {
+                all.add(entry.inode);
+              }
+              return true;
+            });
+      }
+      if (holds(id)) {
+        all.add(id);
       }
     }
-    leaving.addAll(nameless());
-    return List.copyOf(leaving);
-  }
-
-  private boolean isDirectory(long inode) {
-    return inodes.find(inode) instanceof Directory;
-  }
-
-  /** Returns true, also if it was there. */
-  private static boolean addTo(Set<Long> inodes, long inode) {
-    inodes.add(inode);
-    return true;
+    return List.copyOf(all);
   }
 
   /** Removes inodes that are not delegated any more. */
   public void remove(List<Long> leaving) {
+    removed.forEach(evicting::remove);
     for (long id : leaving) {
       Inode inode = inodes.find(id);
       if (inode != null) {
+        namespace.locks().endAll(inode, node);
+        namespace.nodes().closed(node, id);
+        namespace.mutations().end();
+        evicting.remove(id);
         inodes.leave(inode);
         Quota own = inodes.quotas().find(id);
         if (own != null) {
@@ -334,11 +340,19 @@ public final class DelegatedNamespace {
     }
   }
 
-  /** All directories, in ascending order. */
+  /** In ascending order. */
   public List<Long> directories() {
+    return all(Inode::isDirectory);
+  }
+
+  public List<Long> all() {
+    return all(inode -> true);
+  }
+
+  private List<Long> all(Predicate<Inode> wanted) {
     List<Long> all = new ArrayList<>();
     for (Inode one = inodes.table().after(0); one != null; one = inodes.table().after(one.id)) {
-      if (one instanceof Directory) {
+      if (wanted.test(one)) {
         all.add(one.id);
       }
     }

@@ -1,7 +1,9 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.model.Errno;
+import io.regionfs.proto.Forwarded;
 import io.regionfs.proto.JournalBackupHosts;
+import io.regionfs.proto.JournalEpoch;
 import io.regionfs.proto.SnapshotDelegations;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -12,10 +14,8 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The directories that are delegated to nodes, and how far the journal of each of these nodes was
- * carried out. Whoever else uses such a directory waits until its node has returned it.
- *
- * <p>A directory is here with its files, because other nodes may know their numbers.
+ * The inodes that are delegated to nodes, and how far the journal of each of these nodes was
+ * carried out.
  */
 public final class Delegations {
   private static final int INODES_PER_RECORD = 50_000;
@@ -38,6 +38,9 @@ public final class Delegations {
     private long closedJournal;
 
     private long last;
+
+    /** As in {@link JournalEpoch}; 0: the node is of an older release, and holds whole trees. */
+    private long epoch;
 
     /** Whether the service has been told of all that the node did. */
     private boolean idle = true;
@@ -70,6 +73,7 @@ public final class Delegations {
       if (journal != id) {
         journal = id;
         last = 0;
+        epoch = 0;
         idle = true;
         setBackups(null);
       }
@@ -126,6 +130,27 @@ public final class Delegations {
     return byInode.holder(inode);
   }
 
+  /** Whether the inode is delegated, and not as a part of a whole tree as in older logs. */
+  boolean isHeldSingly(long inode) {
+    Holder holder = holders.get(holder(inode));
+    return holder != null && holder.epoch != 0;
+  }
+
+  /** Whether this is the node's open journal. */
+  public boolean isJournalOf(int node, long journal) {
+    Holder holder = holders.get(node);
+    return holder != null && holder.hasJournal(journal);
+  }
+
+  /** Whether the holder of a directory waits for this command, which may then change it. */
+  boolean permits(Forwarded command, long directory) {
+    JournalEpoch sender = command.getHolder();
+    return command.getDirectoriesList().contains(directory)
+        && holder(directory) == sender.getNode()
+        && isJournalOf(sender.getNode(), sender.getJournal())
+        && holderOf(sender.getNode()).epoch <= sender.getEpoch();
+  }
+
   /** Whether the node's directories are free if it ends now. */
   public boolean isIdle(int node) {
     Holder holder = holders.get(node);
@@ -133,7 +158,7 @@ public final class Delegations {
   }
 
   /** The nodes that may have carried out commands which the service does not know yet. */
-  List<Integer> busy() {
+  public List<Integer> busy() {
     return holders.values().stream()
         .filter(holder -> holder.journal != 0 && !holder.idle)
         .map(holder -> holder.node)
@@ -176,7 +201,9 @@ public final class Delegations {
    *
    * @return false, and nothing is delegated, if the journal was closed
    */
-  boolean add(List<Long> inodes, int node, long journal) {
+  boolean add(List<Long> inodes, JournalEpoch to) {
+    int node = to.getNode();
+    long journal = to.getJournal();
     Holder holder = holderOf(node);
     boolean sameJournal = holder.hasJournal(journal);
     if (!holder.useJournal(journal)) {
@@ -185,6 +212,7 @@ public final class Delegations {
     if (!sameJournal) {
       allowances.end(node);
     }
+    holder.epoch = Math.max(holder.epoch, to.getEpoch());
     inodes.forEach(inode -> add(inode, node));
     return true;
   }
@@ -247,6 +275,9 @@ public final class Delegations {
       if (holder.closedJournal != 0) { // earlier versions did not know it
         print.add(holder.closedJournal);
       }
+      if (holder.epoch != 0) {
+        print.add(holder.epoch);
+      }
       if (holder.backups != null) {
         print.add(holder.backups.toByteString()).add(holder.sentByBackup);
       }
@@ -264,6 +295,7 @@ public final class Delegations {
               .setNode(holder.node)
               .setJournal(holder.journal)
               .setLast(holder.last)
+              .setEpoch(holder.epoch)
               .setIdle(holder.idle)
               .setClosedJournal(holder.closedJournal)
               .setUnheardJournal(holder.unheardJournal)
@@ -287,6 +319,7 @@ public final class Delegations {
     Holder holder = holderOf(record.getNode());
     holder.journal = record.getJournal();
     holder.last = record.getLast();
+    holder.epoch = record.getEpoch();
     holder.idle = record.getIdle();
     holder.closedJournal = record.getClosedJournal();
     holder.backups = record.hasBackups() ? record.getBackups() : null;

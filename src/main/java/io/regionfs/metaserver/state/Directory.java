@@ -94,7 +94,7 @@ final class Directory extends Inode {
   /** Adds an entry. Its name must be free, and its cookie larger than all others. */
   void add(Entry entry) {
     entries.append(entry);
-    nextCookie = Math.max(nextCookie, entry.cookie + 1);
+    nextCookie = Math.max(nextCookie, entry.cookie() + 1);
     if (index != null) {
       index.add(entry);
     } else if (entries.size() > FEW) {

@@ -1,8 +1,6 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.proto.Acquire;
-import io.regionfs.proto.DelegatedPart;
-import io.regionfs.proto.SnapshotEntries;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -11,8 +9,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An existing directory with everything below it, as far as it can be delegated to a node. The
- * inodes are in an order that is the same at every replica, each directory before what is in it.
+ * A directory with everything below it, as {@link Acquire} in older logs delegates it. The inodes
+ * are in an order that is the same at every replica, each directory before what is in it.
  */
 final class DirectoryTree {
   /** A larger tree stays with the service. */
@@ -86,21 +84,10 @@ final class DirectoryTree {
   }
 
   private static boolean isDelegable(int node, Inodes inodes, Inode inode) {
-    Opens opens = inode.opens;
-    boolean alone =
-        opens == null
-            || (opens.nodes().equals(List.of(node)) && !opens.isShared() && opens.locks() == null);
-    boolean known = !inode.isAtHome() || (opens != null && opens.isWritten());
-    boolean named = inode.isDirectory() ? inode.links > 0 : inode.links == 1;
-    return alone
-        && known
-        && named
-        && !inodes.delegations().isDelegated(inode.id)
-        && !CacheCommands.isCached(inode)
-        && PlacementXattrs.stripe(inode).isEmpty()
-        && !(inode instanceof Directory directory && EvictionRule.of(inodes, directory).applies())
-        && !inode.layout().hasSeveralParts()
-        && inodes.exports().find(inode.id) == null;
+    return DelegatedCommands.isFreeFor(node, inodes, inode)
+        && (inode instanceof Directory directory
+            ? !EvictionRule.of(inodes, directory).applies()
+            : inode.links == 1);
   }
 
   /** The directory with everything below it. */
@@ -121,26 +108,5 @@ final class DirectoryTree {
 
   List<Long> directories() {
     return all.stream().filter(Inode::isDirectory).map(inode -> inode.id).toList();
-  }
-
-  /** Everything that the service knows of the tree. */
-  DelegatedPart record(Quotas quotas) {
-    DelegatedPart.Builder part = DelegatedPart.newBuilder();
-    for (Inode inode : all) {
-      part.addInodes(inode.record());
-      if (quotas.isLimited(inode.id)) {
-        part.addLimited(inode.id);
-      }
-      if (inode instanceof Directory directory && !directory.isEmpty()) {
-        SnapshotEntries.Builder entries = part.addEntriesBuilder().setDirectory(directory.id);
-        directory.visitAfter(
-            0,
-            entry -> {
-              entries.addEntries(entry.record());
-              return true;
-            });
-      }
-    }
-    return part.build();
   }
 }

@@ -23,7 +23,7 @@ public final class EndangeredFiles {
       case CHANGE_CACHE ->
           operation.getChangeCache().getEntriesList().stream()
               .anyMatch(entry -> entry.getReplaces() != 0);
-      case RENAME, LINK, ACQUIRE, END_EXPORT, EVICT -> true;
+      case RENAME, LINK, ACQUIRE_INODES, END_EXPORT, EVICT -> true;
       default -> false;
     };
   }
@@ -51,11 +51,8 @@ public final class EndangeredFiles {
               .getChangeCache()
               .getEntriesList()
               .forEach(entry -> add(files, inodes.find(entry.getReplaces())));
-      case ACQUIRE -> {
-        if (inodes.find(operation.getAcquire().getDirectory()) instanceof Directory top) {
-          DirectoryTree.whole(inodes, top).numbers().forEach(id -> add(files, inodes.find(id)));
-        }
-      }
+      case ACQUIRE_INODES ->
+          operation.getAcquireInodes().getInodesList().forEach(id -> add(files, inodes.find(id)));
       default -> {}
     }
     return files;

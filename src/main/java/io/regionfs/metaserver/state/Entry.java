@@ -3,6 +3,7 @@ package io.regionfs.metaserver.state;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.proto.DirectoryEntry;
+import io.regionfs.proto.FileType;
 
 /**
  * One name in a directory. If another inode is renamed to this name, the entry stays and refers to
@@ -12,7 +13,11 @@ final class Entry {
   private static final int FNV_BASIS = 0x811C9DC5;
   private static final int FNV_PRIME = 0x01000193;
 
-  final long cookie;
+  private static final int TYPE_BITS = 3;
+
+  /** Both in one field, because a further one would make each entry a quarter larger. */
+  private long cookieAndType;
+
   long inode;
 
   /** An array, because a ByteString would need another object for each name. */
@@ -20,8 +25,21 @@ final class Entry {
 
   Entry(ByteString name, long cookie, long inode) {
     this.name = name.toByteArray();
-    this.cookie = cookie;
+    this.cookieAndType = cookie << TYPE_BITS;
     this.inode = inode;
+  }
+
+  long cookie() {
+    return cookieAndType >>> TYPE_BITS;
+  }
+
+  /** Of the inode, which the holder of a delegated directory need not have. */
+  FileType type() {
+    return FileType.forNumber((int) cookieAndType & ((1 << TYPE_BITS) - 1));
+  }
+
+  void setType(FileType type) {
+    cookieAndType = (cookie() << TYPE_BITS) | type.getNumber();
   }
 
   ByteString name() {
@@ -51,13 +69,13 @@ final class Entry {
     return hash ^ (hash >>> 16);
   }
 
-  /** The entry as snapshots and delegations contain it. */
+  /** The entry as snapshots contain it. */
   DirectoryEntry record() {
-    return DirectoryEntry.newBuilder().setName(name()).setInode(inode).setCookie(cookie).build();
+    return DirectoryEntry.newBuilder().setName(name()).setInode(inode).setCookie(cookie()).build();
   }
 
   /** A checksum of the entry in its directory. */
   long print(long directory) {
-    return new Fingerprint().add(directory).add(cookie).add(inode).add(name()).value();
+    return new Fingerprint().add(directory).add(cookie()).add(inode).add(name()).value();
   }
 }

@@ -72,7 +72,7 @@ final class EntryList {
   /** Adds an entry. Its cookie must be larger than all others. */
   void append(Entry entry) {
     if (chunks.isEmpty() || chunks.get(chunks.size() - 1).used == FULL) {
-      chunks.add(new Chunk(entry.cookie));
+      chunks.add(new Chunk(entry.cookie()));
     }
     chunks.get(chunks.size() - 1).append(entry);
     size++;
@@ -80,7 +80,7 @@ final class EntryList {
 
   /** Removes an entry, which must be in the list. */
   void remove(Entry entry) {
-    int at = chunkWith(entry.cookie);
+    int at = chunkWith(entry.cookie());
     Chunk chunk = chunks.get(at);
     chunk.remove(entry);
     if (chunk.live == 0) {
@@ -113,7 +113,7 @@ final class EntryList {
       Chunk chunk = chunks.get(at);
       for (int i = 0; i < chunk.used; i++) {
         Entry entry = chunk.slots[i];
-        if (entry != null && entry.cookie > cookie && !visitor.test(entry)) {
+        if (entry != null && entry.cookie() > cookie && !visitor.test(entry)) {
           return false;
         }
       }

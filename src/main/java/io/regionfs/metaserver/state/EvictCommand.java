@@ -59,7 +59,9 @@ final class EvictCommand {
     InodeList.Builder evicted = InodeList.newBuilder();
     for (Victim victim : evict.getVictimsList()) {
       Inode file = inodes.find(victim.getInode());
-      if (file == null || file.layout().version() != victim.getLayoutVersion()) {
+      if (file == null
+          || inodes.delegations().isDelegated(file.id)
+          || file.layout().version() != victim.getLayoutVersion()) {
         continue;
       }
       List<Place> places = command.removable(file, places(inodes, victim));
@@ -83,11 +85,18 @@ final class EvictCommand {
           inodes.find(name.getParent()) instanceof Directory parent
               ? parent.find(name.getName())
               : null;
-      if (entry != null) {
+      if (entry != null && isKnown(inodes, name.getParent())) {
         places.add(new Place(name.getParent(), entry));
       }
     }
     return places.stream().distinct().toList();
+  }
+
+  /** Whether no node can have changed the names in a directory, or its rule. */
+  private static boolean isKnown(Inodes inodes, long directory) {
+    return !inodes.delegations().isDelegated(directory)
+        && Footprint.wayUp(inodes, directory).stream()
+            .noneMatch(inodes.delegations()::isHeldSingly);
   }
 
   /** The message for a file that may lose some of these names now; null if it may lose none. */
@@ -127,7 +136,7 @@ final class EvictCommand {
    */
   private List<Place> removable(Inode file, List<Place> places) {
     boolean inUse = file.opens != null || file.isAtHome();
-    if (Leftovers.isCandidate(inodes, file)) {
+    if (Leftovers.isCandidate(file)) {
       return removableLeftover(file, places);
     }
     if (!isEvictable(inodes, file)
@@ -159,11 +168,9 @@ final class EvictCommand {
     return rules.computeIfAbsent(directory.id, id -> EvictionRule.of(inodes, directory));
   }
 
-  /** Whether it is a regular file with lent memory, of which the service knows everything. */
+  /** Whether it is a regular file with lent memory that does not end with a process. */
   static boolean isEvictable(Inodes inodes, Inode file) {
-    return file.home() != 0
-        && !inodes.delegations().isDelegated(file.id)
-        && inodes.exports().find(file.id) == null;
+    return file.home() != 0 && inodes.exports().find(file.id) == null;
   }
 
   private boolean permits(Place place, Inode file) {
@@ -180,12 +187,11 @@ final class EvictCommand {
     };
   }
 
-  /** Null if the file does not have this name any more, or if the directory is delegated. */
+  /** Null if the file does not have this name any more. */
   static @Nullable Directory parentOf(Inodes inodes, Place place, Inode file) {
     return place.entry().inode == file.id
             && inodes.find(place.directory()) instanceof Directory parent
             && parent.find(place.entry().name()) == place.entry()
-            && !inodes.delegations().isDelegated(parent.id)
         ? parent
         : null;
   }

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.Exports.Place;
 import io.regionfs.proto.Command;
@@ -144,8 +145,13 @@ public final class EvictionIndex {
       count(operation.getEvict(), inodes);
     }
     boolean directories = false;
-    if (operation.hasRename()) { // first, so that a file keeps its place in the order
-      directories = renamed(inodes, operation.getRename(), names.lastStamp());
+    // Names come first, so that a renamed file keeps its place in the order.
+    for (Command one : operation.getDelegated().getCommandsList()) {
+      directories |= follow(inodes, one.getOperation(), Messages.nanos(one.getStamp()));
+    }
+    if (command.getClientId() != 0
+        || !operation.hasOpen()) { // else the leader has heard of an older open
+      directories |= follow(inodes, operation, names.lastStamp());
     }
     for (int i = 0; i < changes.count(); i++) {
       File file = files.get(changes.inode(i));
@@ -161,17 +167,17 @@ public final class EvictionIndex {
           (operation.hasSetXattr() || operation.hasRemoveXattr())
               && inodes.find(changes.inode(i)) instanceof Directory;
     }
-    long now = names.lastStamp();
+    return directories;
+  }
+
+  /** Returns whether a directory has moved. */
+  private boolean follow(Inodes inodes, Operation operation, long now) {
     switch (operation.getOperationCase()) {
       case CREATE ->
           named(inodes, operation.getCreate().getParent(), operation.getCreate().getName(), now);
       case LINK ->
           named(inodes, operation.getLink().getParent(), operation.getLink().getName(), now);
-      case OPEN -> {
-        if (command.getClientId() != 0) { // else the leader has only heard of an older open
-          opened(operation.getOpen().getInode(), now, 0);
-        }
-      }
+      case OPEN -> opened(operation.getOpen().getInode(), now, 0);
       case SET_ATTRIBUTES -> {
         SetAttributes change = operation.getSetAttributes();
         File file = files.get(change.getInode());
@@ -181,7 +187,7 @@ public final class EvictionIndex {
       }
       default -> {}
     }
-    return directories;
+    return operation.hasRename() && renamed(inodes, operation.getRename(), now);
   }
 
   private void written(File file, long time) {
@@ -274,7 +280,7 @@ public final class EvictionIndex {
     file.names = List.copyOf(names);
     if (inode == null
         || names.isEmpty()
-        || !(EvictCommand.isEvictable(inodes, inode) || Leftovers.isCandidate(inodes, inode))) {
+        || !(EvictCommand.isEvictable(inodes, inode) || Leftovers.isCandidate(inode))) {
       file.names = List.of();
       files.remove(file.inode, file);
       return null;

@@ -5,6 +5,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.ProtectedInode;
 import io.regionfs.model.TimeToLive;
+import io.regionfs.proto.Operation;
 import io.regionfs.proto.SetXattr;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -129,7 +130,12 @@ record EvictionRule(
     return value(inode, EVICT) != null || value(inode, TTL) != null || isPinned(inode);
   }
 
-  static boolean isAttribute(ByteString name) {
+  /** Whether the command sets or removes one of the attributes. */
+  static boolean isChangedBy(Operation operation) {
+    ByteString name =
+        operation.hasSetXattr()
+            ? operation.getSetXattr().getName()
+            : operation.getRemoveXattr().getName();
     return name.equals(EVICT) || name.equals(TTL) || name.equals(PINNED);
   }
 

@@ -26,7 +26,7 @@ public final class EvictionSweep {
   private final long now;
   private final BiPredicate<Long, Layout> lost;
   private final Deque<Long> directories = new ArrayDeque<>();
-  private final List<Long> delegated = new ArrayList<>();
+
   private final List<Victim> expired = new ArrayList<>();
   private final List<Victim> vanished = new ArrayList<>();
   private long shortestTtlSeconds = Long.MAX_VALUE;
@@ -75,9 +75,7 @@ public final class EvictionSweep {
     if (inodes.find(id) instanceof Directory directory && rules.apply(directory).applies()) {
       long ttl = rules.apply(directory).ttlSeconds();
       shortestTtlSeconds = ttl == 0 ? shortestTtlSeconds : Math.min(shortestTtlSeconds, ttl);
-      if (inodes.delegations().isDelegated(id)) {
-        delegated.add(id);
-      }
+
       directory.visitAfter(cookie, entry -> entries.add(entry) && entries.size() < STEP);
     }
     for (Entry entry : entries) {
@@ -87,7 +85,7 @@ public final class EvictionSweep {
         directories.add(inode.id);
       }
     }
-    cookie = entries.size() < STEP ? 0 : entries.get(STEP - 1).cookie;
+    cookie = entries.size() < STEP ? 0 : entries.get(STEP - 1).cookie();
     if (cookie == 0) {
       directories.removeFirst();
     }
@@ -112,11 +110,6 @@ public final class EvictionSweep {
         }
       }
     }
-  }
-
-  /** The directories that nodes have to return, because they have come below one that evicts. */
-  public List<Long> delegated() {
-    return delegated;
   }
 
   /** Without the files that were written since they were found. */

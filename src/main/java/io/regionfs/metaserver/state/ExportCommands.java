@@ -59,11 +59,13 @@ final class ExportCommands {
     }
   }
 
-  /** Ends a file. Does nothing if it was ended before, does not exist or is not exported. */
+  /**
+   * Ends a file, if it is exported. Names in delegated directories stay until it is ended again.
+   */
   Reply end(long id, Stamp now) {
     Exported exported = inodes.exports().find(id);
     Inode inode = inodes.find(id);
-    if (exported == null || inode == null || exported.isEnded()) {
+    if (exported == null || inode == null || (exported.isEnded() && inode.links == 0)) {
       return FixedReplies.NOTHING_REMOVED;
     }
     exported.end();
@@ -74,7 +76,8 @@ final class ExportCommands {
     inode.changed(now);
     Removal removal = Removal.getDefaultInstance();
     for (Place place : exported.names()) {
-      if (inodes.get(place.directory()) instanceof Directory parent) {
+      if (inodes.get(place.directory()) instanceof Directory parent
+          && !inodes.delegations().isHeldSingly(parent.id)) {
         inodes.strike(parent, place.entry());
         parent.modified(now);
         removal = inodes.unlinked(inode, parent, now);

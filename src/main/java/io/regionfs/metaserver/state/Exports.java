@@ -21,7 +21,7 @@ final class Exports {
   /** A name of an exported file. */
   record Place(long directory, Entry entry) {
     private static final Comparator<Place> ORDER =
-        Comparator.comparingLong(Place::directory).thenComparingLong(place -> place.entry.cookie);
+        Comparator.comparingLong(Place::directory).thenComparingLong(place -> place.entry.cookie());
   }
 
   /** A file that exists only as long as a process at its home. */
@@ -112,6 +112,13 @@ final class Exports {
     return byInode.tailMap(after, false).values().stream()
         .filter(exported -> exported.home == home && !exported.ended)
         .limit(most)
+        .toList();
+  }
+
+  List<Long> endedWithNames() {
+    return byInode.values().stream()
+        .filter(exported -> exported.ended && !exported.names.isEmpty())
+        .map(Exported::inode)
         .toList();
   }
 

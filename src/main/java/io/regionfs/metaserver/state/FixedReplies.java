@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.model.Errno;
+import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.Removal;
 import io.regionfs.proto.Reply;
 import io.regionfs.rpc.Refusal;
@@ -20,16 +21,21 @@ public final class FixedReplies {
     return Refusal.of(errno, detail);
   }
 
-  /** The command waits until these directories are returned by the nodes that have them. */
-  static Reply delegated(List<Long> directories) {
-    return refusal(Errno.EAGAIN, "delegated to a node").toBuilder()
-        .addAllDelegated(directories)
-        .build();
+  /** The command waits until these inodes are returned by the nodes that have them. */
+  static Reply delegated(List<Long> inodes) {
+    return refusal(Errno.EAGAIN, "delegated to a node").toBuilder().addAllDelegated(inodes).build();
   }
 
   static Reply of(RefusedException refusal) {
     String detail = refusal.getMessage();
     return refusal(refusal.errno(), detail == null ? "" : detail);
+  }
+
+  /** For a lookup at the holder of a directory, which does not hold the inode. */
+  static Reply onlyName(Entry entry) {
+    return Reply.newBuilder()
+        .setPage(DirectoryPage.newBuilder().addEntries(entry.record()))
+        .build();
   }
 
   static Reply attributes(Inode inode) {

@@ -13,7 +13,7 @@ public final class HeapNeeds {
   /** About how many bytes of heap the command adds; 0 if the state cannot go on growing by it. */
   public static long of(Operation operation) {
     return switch (operation.getOperationCase()) {
-      case CREATE, LINK, SET_XATTR, ACQUIRE -> ofOne(operation);
+      case CREATE, LINK, SET_XATTR, ACQUIRE_INODES -> ofOne(operation);
       case CHANGE_CACHE ->
           operation.getChangeCache().getEntriesList().stream()
               .filter(entry -> entry.getReplaces() == 0)

@@ -300,6 +300,13 @@ class Inode {
     modified(now);
   }
 
+  /** Takes what a change of names has made of this directory elsewhere. */
+  final void followNames(SnapshotInode record) {
+    links = record.getLinks();
+    mtime = record.getMtime();
+    ctime = record.getCtime();
+  }
+
   /** Takes the version that the origin of a cache has. */
   final void followOrigin(CacheEntry origin) {
     size = origin.getSize();

@@ -48,6 +48,7 @@ final class InodeRecords {
         throw new IllegalArgumentException(
             "a name in directory " + directory.id + " is out of place");
       }
+      entry.setType(one.getType());
       directory.add(entry);
       namespace.inodes().exports().entered(directory, entry);
       namespace.mutations().added(directory, entry);

@@ -37,7 +37,7 @@ public final class Inodes {
   private final Exports exports = new Exports();
   private final NavigableSet<Long> evicting = new TreeSet<>();
   private final TreeSet<Long> caches = new TreeSet<>();
-  private final NavigableSet<Long> nameless = new TreeSet<>();
+
   private final Quotas quotas = new Quotas();
   private final Delegations delegations = new Delegations(quotas.hosts());
   private @Nullable Set<Long> removed;
@@ -78,11 +78,6 @@ public final class Inodes {
 
   public Quotas quotas() {
     return quotas;
-  }
-
-  /** The directories that are delegated to a node, without their files. */
-  public List<Long> directoriesDelegatedTo(int node) {
-    return delegations.of(node).filter(id -> find(id) instanceof Directory).boxed().toList();
   }
 
   /** Uses one name of an inode. */
@@ -129,9 +124,9 @@ public final class Inodes {
   private void noteName(Directory directory, Entry entry) {
     Inode inode = table.find(entry.inode);
     if (inode != null) {
+      entry.setType(inode.type());
       inode.name = entry;
       inode.namedIn = directory;
-      nameless.remove(inode.id);
     }
   }
 
@@ -143,15 +138,10 @@ public final class Inodes {
     }
   }
 
-  /** The inodes that have no name and are still open, in ascending order. */
-  List<Long> nameless() {
-    return List.copyOf(nameless);
-  }
-
   /** Takes an inode out without any effect on the others, because its delegation has ended. */
   void leave(Inode inode) {
     table.remove(inode);
-    nameless.remove(inode.id);
+    evicting.remove(inode.id);
     layouts.remove(inode.layout());
   }
 
@@ -240,9 +230,7 @@ public final class Inodes {
   /** Adds an inode without a name. In a snapshot, names are restored with their directories. */
   void put(Inode inode) {
     table.add(inode);
-    if (inode.links == 0) {
-      nameless.add(inode.id);
-    }
+
     mutations.added(inode);
     inode.setLayout(layouts.add(inode.layout()));
   }
@@ -346,9 +334,7 @@ public final class Inodes {
     } else {
       inode.links--;
     }
-    if (inode.links == 0) {
-      nameless.add(inode.id);
-    }
+
     return removeIfDead(inode);
   }
 
@@ -362,7 +348,7 @@ public final class Inodes {
     }
     mutations.beforeRemoval(inode);
     table.remove(inode);
-    nameless.remove(inode.id);
+
     if (removed != null) {
       removed.add(inode.id);
     }

@@ -15,10 +15,8 @@ final class Leftovers {
   private Leftovers() {}
 
   /** Whether the inode can become a leftover. */
-  static boolean isCandidate(Inodes inodes, Inode inode) {
-    return (inode.isDirectory() || inode instanceof Symlink)
-        && !inodes.delegations().isDelegated(inode.id)
-        && !CacheCommands.isCached(inode);
+  static boolean isCandidate(Inode inode) {
+    return (inode.isDirectory() || inode instanceof Symlink) && !CacheCommands.isCached(inode);
   }
 
   /** A directory that was never used, or that somebody has configured, is none. */

@@ -59,18 +59,18 @@ final class ListingPage implements Predicate<Entry> {
   /** Adds the entry; false if the page is full. */
   @Override
   public boolean test(Entry entry) {
-    Inode inode = inodes.of(entry);
+    Inode inode = inodes.find(entry.inode);
     DirectoryEntry.Builder one =
         DirectoryEntry.newBuilder()
             .setName(entry.name())
-            .setInode(inode.id)
-            .setType(inode.type())
-            .setCookie(entry.cookie);
-    if (attributes) {
+            .setInode(entry.inode)
+            .setType(entry.type())
+            .setCookie(entry.cookie());
+    if (attributes && inode != null) {
       one.setAttributes(inode.attributes());
       bytes += GRANT_BYTES;
     }
-    XattrSet newSet = details ? addDetails(inode, one) : null;
+    XattrSet newSet = details && inode != null ? addDetails(inode, one) : null;
     DirectoryEntry built = one.build();
     bytes += built.getSerializedSize() + FIELD_BYTES;
     bytes += newSet == null ? 0 : newSet.getSerializedSize() + FIELD_BYTES;

@@ -78,6 +78,16 @@ public final class LockCommands {
     return locks != null && !locks.ownersOf(node).isEmpty();
   }
 
+  /** Whether the request may have to wait for an owner that waits in another file. */
+  boolean mayDeadlock(FileLock lock) {
+    Inode inode = inodes.find(lock.getInode());
+    InodeLocks locks = inode == null || inode.opens == null ? null : inode.opens.locks();
+    return lock.getRequest() != 0
+        && !lock.getFlock()
+        && locks != null
+        && locks.conflicting(lock) != null;
+  }
+
   Reply run(Operation operation) {
     return switch (operation.getOperationCase()) {
       case LOCK -> lock(operation.getLock());

@@ -21,7 +21,6 @@ final class MutationListener {
   private long sum;
 
   private @Nullable PreImages preImages;
-  private boolean hidden;
 
   /**
    * @param made whether this command created the inode
@@ -106,11 +105,6 @@ final class MutationListener {
     changes.note(inode);
   }
 
-  /** To be called if nobody can have seen or cached what the present command changes. */
-  void hide() {
-    hidden = true;
-  }
-
   /** Makes sure that these nodes hear of the change. */
   void tell(long inode, List<Integer> nodes) {
     changes.tell(inode, nodes);
@@ -161,10 +155,6 @@ final class MutationListener {
       }
     }
     touched.clear();
-    if (hidden) {
-      changes.clear();
-      hidden = false;
-    }
   }
 
   /** Valid between two commands. */

@@ -6,6 +6,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.Layout;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.JournalEpoch;
 import io.regionfs.proto.Link;
 import io.regionfs.proto.Remove;
 import io.regionfs.proto.Reply;
@@ -97,7 +98,7 @@ final class NameCommands {
       sessions.begin(inode, create.getOpenBy(), create.getOpenForWrite());
     }
     return inode.isDirectory()
-            && nodes.isLiving(create.getDelegateTo())
+            && nodes.isLiving(holderOf(create).getNode())
             && (create.getTakesAllowances() || !inodes.quotas().coverAny(inode))
             && (create.getReplicatesJournal() || !JournalBackupCommands.concern(inode))
             && (create.getKnowsSeals() || !Seals.concern(inode))
@@ -107,11 +108,17 @@ final class NameCommands {
         : reply;
   }
 
+  private static JournalEpoch holderOf(Create create) {
+    return create.hasHolder()
+        ? create.getHolder()
+        : JournalEpoch.newBuilder()
+            .setNode(create.getDelegateTo())
+            .setJournal(create.getJournal())
+            .build();
+  }
+
   private Reply delegated(Inode directory, Create create, Reply reply) {
-    boolean added =
-        inodes
-            .delegations()
-            .add(List.of(directory.id), create.getDelegateTo(), create.getJournal());
+    boolean added = inodes.delegations().add(List.of(directory.id), holderOf(create));
     return added ? reply.toBuilder().setDelegation(directory.record()).build() : reply;
   }
 

@@ -7,9 +7,8 @@ import io.regionfs.proto.SalvagedFile;
 import java.util.List;
 
 /**
- * The inodes that a command or a query names by number. The service recalls those that are
- * delegated, and their holder returns them before it sends the command. The switch over commands
- * has no default, so a new command does not compile before it is listed here.
+ * The inodes that a command or a query names by number. See {@link Footprint}. The switch over
+ * commands has no default, so a new command does not compile before it is listed here.
  */
 public final class NamedInodes {
   private NamedInodes() {}
@@ -34,6 +33,8 @@ public final class NamedInodes {
       case LOCK -> List.of(operation.getLock().getInode());
       case CANCEL_LOCK -> List.of(operation.getCancelLock().getInode());
       case END_LOCKS -> List.of(operation.getEndLocks().getInode());
+      case TAKE_LOCK_RIGHT -> List.of(operation.getTakeLockRight().getInode());
+      case RETURN_LOCK_RIGHT -> List.of(operation.getReturnLockRight().getInode());
       case EXPORT_FILE -> List.of(operation.getExportFile().getInode());
       case END_EXPORT -> List.of(operation.getEndExport());
       case CHANGE_LAYOUT -> List.of(operation.getChangeLayout().getInode());
@@ -47,7 +48,7 @@ public final class NamedInodes {
       // Eviction leaves out what is delegated.
       case EVICT, MAKE_ROOM, LOST_BYTES, UNREADABLE -> List.of();
       // These begin, carry on and end delegations.
-      case ACQUIRE, DELEGATED, RESERVE_INODES -> List.of();
+      case ACQUIRE, ACQUIRE_INODES, DELEGATED, RESERVE_INODES -> List.of();
       // Only the service keeps what counts for quotas, and which bytes a home still has to free.
       case REQUEST_ALLOWANCE, REPAIR_QUOTAS, DROPPED -> List.of();
       // These end the opens of a node. No other node has open what is delegated, and a holder that

@@ -8,12 +8,12 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.Acquire;
+import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.AddReplica;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.Caller;
 import io.regionfs.proto.Command;
-import io.regionfs.proto.Delegated;
 import io.regionfs.proto.Dropped;
 import io.regionfs.proto.EndLapsedWrites;
 import io.regionfs.proto.EndSessions;
@@ -26,7 +26,6 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.SnapshotHeader;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -130,6 +129,12 @@ public final class Namespace {
       reply = FixedReplies.of(refusal);
     }
     mutations.end();
+    if (command.getOperation().hasForwarded() && reply.getErrno() == 0) {
+      reply =
+          reply.toBuilder()
+              .setForwarded(DelegatedRecords.changedBy(inodes, command.getOperation()))
+              .build();
+    }
     if (repeatable && !(command.getOperation().hasOpenSession() && reply.getErrno() != 0)) {
       replyCache.keep(command, reply, lastStamp);
     }
@@ -189,16 +194,22 @@ public final class Namespace {
       case END_SESSIONS -> endSessions(operation.getEndSessions());
       case FOUND -> found(operation.getFound(), now);
       case ADD_REPLICA -> addReplica(operation.getAddReplica());
-      case DELEGATED -> delegated(operation.getDelegated(), now.revision());
+      case DELEGATED -> journalBackups.run(operation.getDelegated(), now.revision());
       case RESERVE_INODES -> reserve(operation.getReserveInodes());
       case ACQUIRE -> acquire(operation.getAcquire(), now.nanos());
+      case ACQUIRE_INODES -> acquire(operation.getAcquireInodes(), now.nanos());
       case SET_QUOTA -> quotas.set(operation.getSetQuota());
       case REPAIR_QUOTAS -> QuotaCheck.run(inodes, true);
       case REQUEST_ALLOWANCE -> allowances.request(operation.getRequestAllowance());
       case CHANGE_CACHE -> caches.change(operation.getChangeCache(), newInode, now);
       case SALVAGE -> new SalvageCommand(inodes, names).run(operation.getSalvage(), now);
       case EVICT -> EvictCommand.run(inodes, operation.getEvict(), now);
-      case MAKE_ROOM, LOST_BYTES, UNREADABLE, OPERATION_NOT_SET ->
+      case TAKE_LOCK_RIGHT,
+          RETURN_LOCK_RIGHT,
+          MAKE_ROOM,
+          LOST_BYTES,
+          UNREADABLE,
+          OPERATION_NOT_SET ->
           FixedReplies.refusal(Errno.EINVAL, "unknown operation");
     };
   }
@@ -215,12 +226,6 @@ public final class Namespace {
     return Reply.newBuilder().setJoined(joined).build();
   }
 
-  private Reply delegated(Delegated batch, int revision) {
-    Reply reply = journalBackups.run(batch, revision);
-    mutations.hide(); // nobody else could have any of this cached
-    return reply;
-  }
-
   /** Whether a living host has still to send the journal of a node. */
   public boolean awaitsJournalOf(int node) {
     return !journalBackups.awaited(node).isEmpty();
@@ -228,6 +233,10 @@ public final class Namespace {
 
   private Reply acquire(Acquire acquire, long now) {
     return delegated.acquire(acquire, nodes.isLiving(acquire.getNode()), now);
+  }
+
+  private Reply acquire(AcquireInodes acquire, long now) {
+    return delegated.acquire(acquire, nodes.isLiving(acquire.getHolder().getNode()), now);
   }
 
   private Reply reserve(int count) {
@@ -306,31 +315,6 @@ public final class Namespace {
   }
 
   /**
-   * Finds the highest directory at or above the wanted one that can be delegated to a node with
-   * everything below it; 0 if there is none. The root is never delegated. The node may have parts
-   * of this directory already, but not of higher ones.
-   *
-   * @param free whether a directory can be the highest one
-   * @param shared whether other nodes need this directory too often
-   */
-  public long largestDelegable(Acquire acquire, LongPredicate free, LongPredicate shared) {
-    long directory = acquire.getDirectory();
-    long chosen = 0;
-    long id = directory;
-    while (id != InodeId.ROOT.value()
-        && free.test(id)
-        && inodes.find(id) instanceof Directory top) {
-      DirectoryTree tree = DirectoryTree.delegableTo(acquire, inodes, top, id == directory);
-      if (tree == null || tree.directories().stream().anyMatch(shared::test)) {
-        break;
-      }
-      chosen = id;
-      id = top.parent;
-    }
-    return chosen;
-  }
-
-  /**
    * The reply to a command that the caller may not give, or whose directories have to be returned
    * before that is known. Null: the command can be applied. Changes nothing.
    */
@@ -345,7 +329,7 @@ public final class Namespace {
   public Reply query(Query query) {
     try {
       return switch (query.getQueryCase()) {
-        case DELEGATED_PART -> delegated.part(query.getDelegatedPart());
+        case DELEGATED_PART -> DelegatedRecords.answer(inodes, query.getDelegatedPart());
         case FILE_COUNTS -> mutations.census().count(query.getFileCounts(), inodes, nodes);
         case CACHES_AFTER -> caches.list(query.getCachesAfter());
         case FILES_AT -> FileCensus.list(query.getFilesAt(), inodes);
@@ -488,6 +472,10 @@ public final class Namespace {
 
   public LockCommands locks() {
     return locks;
+  }
+
+  public HeldInodes held() {
+    return new HeldInodes(inodes);
   }
 
   public QuotaHolders quotaHolders() {

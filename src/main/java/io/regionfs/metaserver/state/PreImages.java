@@ -94,11 +94,12 @@ final class PreImages {
       return;
     }
     boolean written =
-        directory.id < inode || (directory.id == inode && (!inDirectory || entry.cookie <= cookie));
-    if (!written && directory.id <= lastInode && entry.cookie < limitOf(directory)) {
+        directory.id < inode
+            || (directory.id == inode && (!inDirectory || entry.cookie() <= cookie));
+    if (!written && directory.id <= lastInode && entry.cookie() < limitOf(directory)) {
       savedEntries
           .computeIfAbsent(directory.id, id -> new TreeMap<>())
-          .putIfAbsent(entry.cookie, entry.record());
+          .putIfAbsent(entry.cookie(), entry.record());
     }
   }
 
@@ -202,14 +203,14 @@ final class PreImages {
 
     @Override
     public boolean test(Entry entry) {
-      if (entry.cookie >= limit) {
+      if (entry.cookie() >= limit) {
         return false;
       }
-      takeSavedBelow(entry.cookie);
+      takeSavedBelow(entry.cookie());
       if (isFull()) {
         return false;
       }
-      boolean changed = !saved.isEmpty() && saved.firstKey() == entry.cookie;
+      boolean changed = !saved.isEmpty() && saved.firstKey() == entry.cookie();
       message.addEntries(changed ? saved.pollFirstEntry().getValue() : entry.record());
       return !isFull();
     }

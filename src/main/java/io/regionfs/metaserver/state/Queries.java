@@ -61,7 +61,8 @@ final class Queries {
       Inodes.checkName(lookup.getName());
       return FixedReplies.NO_SUCH_NAME;
     }
-    return FixedReplies.attributes(inodes.of(entry));
+    Inode found = inodes.find(entry.inode);
+    return found != null ? FixedReplies.attributes(found) : FixedReplies.onlyName(entry);
   }
 
   private Reply attributes(long id) {

@@ -66,10 +66,6 @@ public final class QuotaEntrants {
     return entering.isEmpty();
   }
 
-  public boolean hasDirectory() {
-    return entering.stream().anyMatch(Inode::isDirectory);
-  }
-
   /** The files among and below them whose memory only their primaries know, with these hosts. */
   public Map<Long, List<NodeId>> unmeasured() {
     Map<Long, List<NodeId>> files = new LinkedHashMap<>();

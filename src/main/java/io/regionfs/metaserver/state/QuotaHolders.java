@@ -6,11 +6,8 @@ import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Rename;
 import io.regionfs.proto.RequestAllowance;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /** Finds what the leader has to recall from nodes because of quotas. Changes nothing. */
 public final class QuotaHolders {
@@ -85,60 +82,13 @@ public final class QuotaHolders {
     return all.stream().filter(quota -> !more.fitsInto(quotas.left(quota))).toList();
   }
 
-  /** Whether a command that was just carried out may have changed the limits of delegated files. */
-  public boolean changedLimits(Operation operation) {
-    return operation.hasSetQuota() || !movedDirectories(operation.getRename()).isEmpty();
-  }
-
-  /** The delegated directories that such a command may have put under other quotas. */
-  public List<Long> recharged(Operation operation) {
-    List<Directory> tops = movedDirectories(operation.getRename());
-    if (inodes.find(operation.getSetQuota().getDirectory()) instanceof Directory limited) {
-      tops.add(limited);
-    }
-    return delegated(held -> tops.stream().anyMatch(top -> inodes.isWithin(held, top)));
-  }
-
-  /** The delegated directories whose parent is one of these, or lies below one. */
-  public List<Long> delegatedBelow(List<Long> directories) {
-    Set<Long> tops = Set.copyOf(directories);
-    return delegated(
-        held -> {
-          Directory at = held;
-          while (!tops.contains(at.parent)
-              && at.parent != at.id
-              && inodes.find(at.parent) instanceof Directory up) {
-            at = up;
-          }
-          return at.parent != at.id && tops.contains(at.parent);
-        });
-  }
-
-  private List<Long> delegated(Predicate<Directory> chosen) {
-    return inodes
-        .delegations()
-        .nodes()
-        .boxed()
-        .flatMap(node -> inodes.directoriesDelegatedTo(node).stream())
-        .filter(id -> inodes.find(id) instanceof Directory held && chosen.test(held))
-        .toList();
-  }
-
-  /** The directories that a rename has moved to another quota. */
-  private List<Directory> movedDirectories(Rename rename) {
-    List<Directory> moved = new ArrayList<>();
-    if (inodes.find(rename.getOldParent()) instanceof Directory from
-        && inodes.find(rename.getNewParent()) instanceof Directory to
-        && quotas.within(from) != quotas.within(to)) {
-      addDirectory(moved, to.find(rename.getNewName()));
-      addDirectory(moved, from.find(rename.getOldName())); // of an exchange
-    }
-    return moved;
-  }
-
-  private void addDirectory(List<Directory> directories, @Nullable Entry entry) {
-    if (entry != null && inodes.of(entry) instanceof Directory directory) {
-      directories.add(directory);
-    }
+  /** Whether a command may change the limits of delegated files, or has just done so. */
+  public boolean changesLimits(Operation operation) {
+    Rename rename = operation.getRename();
+    return operation.hasSetQuota()
+        || (!Footprint.movedDirectories(inodes, operation).isEmpty()
+            && inodes.find(rename.getOldParent()) instanceof Directory from
+            && inodes.find(rename.getNewParent()) instanceof Directory to
+            && quotas.within(from) != quotas.within(to));
   }
 }

@@ -5,25 +5,28 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
+import io.regionfs.meta.Revision;
 import io.regionfs.proto.Acquire;
+import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DelegatedPart;
-import io.regionfs.proto.DelegatedPartQuery;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.Forwarded;
+import io.regionfs.proto.JournalEpoch;
 import io.regionfs.proto.Link;
 import io.regionfs.proto.LockKind;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
-import io.regionfs.proto.Query;
 import io.regionfs.proto.Remove;
 import io.regionfs.proto.Rename;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.SetXattr;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
@@ -41,6 +44,9 @@ class AcquiredDirectoryTest {
 
   private final Tree tree = new Tree();
   private final DelegatedNamespace part = new DelegatedNamespace(NODE);
+  private final JournalEpoch.Builder holder =
+      JournalEpoch.newBuilder().setNode(NODE).setJournal(JOURNAL).setEpoch(1);
+  private final List<Command> unsent = new ArrayList<>();
   private long top;
   private long number;
   private long sent;
@@ -52,6 +58,7 @@ class AcquiredDirectoryTest {
     top = Tree.inode(tree.directory(ROOT, "top"));
   }
 
+  /** A whole tree, as in the logs of older releases. */
   private long acquire(long directory) {
     Reply reply =
         tree.run(
@@ -65,14 +72,14 @@ class AcquiredDirectoryTest {
     return reply.getAcquired().getDirectory();
   }
 
-  private DelegatedPart fetch() {
-    Reply reply =
-        tree.namespace.query(
-            Query.newBuilder()
-                .setDelegatedPart(DelegatedPartQuery.newBuilder().setNode(NODE).setDirectory(top))
-                .build());
-    assertThat(reply.getErrno()).as(reply.getDetail()).isZero();
-    return reply.getPart();
+  private List<Long> acquire(List<Long> inodes) {
+    AcquireInodes.Builder request =
+        AcquireInodes.newBuilder().setHolder(holder).addAllInodes(inodes);
+    return tree.run(Operation.newBuilder().setAcquireInodes(request)).getAcquired().getInodesList();
+  }
+
+  private DelegatedPart fetch(List<Long> inodes) {
+    return DelegatedRecords.of(tree.namespace.inodes(), inodes, 0);
   }
 
   private Reply send(Delegated.Builder batch) {
@@ -167,64 +174,86 @@ class AcquiredDirectoryTest {
     assertThat(made.hasDelegation()).isFalse();
   }
 
-  /** The node and the service apply random commands to the same state, with the same result. */
+  @Test
+  void aLateForwardedCommandDoesNotChangeWhatIsDelegatedAgain() {
+    acquire(List.of(top));
+    Operation.Builder late =
+        Operation.newBuilder()
+            .setCreate(Tree.creation(top, "x", FileType.FILE_TYPE_FIFO))
+            .setForwarded(Forwarded.newBuilder().setHolder(holder).addDirectories(top));
+    sendAndReturn(List.of(top));
+    holder.setEpoch(2);
+    acquire(List.of(top));
+
+    assertThat(tree.run(late).getDelegatedList()).containsExactly(top);
+  }
+
+  /**
+   * The node holds any inodes. Its commands reach the service late, after later commands of others,
+   * and still have the same result there.
+   */
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6})
   void bothSidesHaveTheSameState(long seed) {
     Random random = new Random(seed);
+    tree.revision = Revision.LATEST;
+    Inodes inodes = tree.namespace.inodes();
     number = Tree.inode(tree.run(Operation.newBuilder().setReserveInodes(10 * STEPS)));
-    for (int i = 0; i < STEPS; i++) {
-      Operation.Builder operation = operation(random, tree.namespace.inodes());
-      if (!operation.hasLink()) {
-        tree.run(operation);
+    part.add(fetch(acquire(List.of(top))));
+    for (int i = 0; i < 2 * STEPS; i++) {
+      switch (random.nextInt(20)) {
+        case 0, 1, 2 ->
+            part.add(
+                fetch(acquire(List.of(any(random, inodes, false), any(random, inodes, true)))));
+        case 3 -> sendAndReturn(part.withFiles(List.of(any(random, inodes, false))));
+        default -> carryOut(operation(random, inodes), random.nextInt(4) == 0);
+      }
+      if (i % 50 == 0) {
+        sendAndReturn(List.of());
+        assertThat(inodes.delegations().of(NODE).boxed().toList()).isEqualTo(part.all());
+        assertThat(part.record(part.all())).as("step %d", i).isEqualTo(fetch(part.all()));
       }
     }
-    closeAll();
-    assertThat(acquire(top)).isEqualTo(top);
-    part.add(fetch());
-    assertThat(part.record(top)).isEqualTo(fetch());
-    for (int i = 0; i < STEPS; i++) {
-      carryOut(operation(random, tree.namespace.inodes()).build());
-      if (i % 100 == 0) {
-        assertThat(part.record(top)).as("seed %d, step %d", seed, i).isEqualTo(fetch());
-      }
-    }
-    assertThat(part.record(top)).isEqualTo(fetch());
+    assertThat(sent).isGreaterThan(STEPS / 4);
+  }
+
+  private void sendAndReturn(List<Long> inodes) {
+    part.remove(inodes);
     send(
         Delegated.newBuilder()
             .setJournal(JOURNAL)
             .setFirst(sent + 1)
-            .addAllReturned(part.directories())
-            .addAllReturned(part.nameless()));
-    assertThat(tree.namespace.inodes().delegations().of(NODE)).isEmpty();
+            .addAllCommands(unsent)
+            .addAllReturnedInodes(inodes));
+    sent += unsent.size();
+    unsent.clear();
+    part.committed();
   }
 
-  private void closeAll() {
-    for (long inode : DirectoryTree.whole(tree.namespace.inodes(), directory()).numbers()) {
-      Inode found = tree.namespace.inodes().get(inode);
-      if (found.opens != null || found.isAtHome()) {
-        tree.close(inode, NODE);
-        tree.settle(Tree.values(inode, 5, tree.now()));
-      }
+  private void carryOut(Operation.Builder builder, boolean forwards) {
+    Operation operation = builder.build();
+    List<Long> footprint = part.footprint(operation);
+    if (part.knowsAll(footprint) && part.isLocal(operation)) {
+      Command command =
+          Command.newBuilder()
+              .setOperation(operation)
+              .setStamp(Messages.time(tree.now() + number))
+              .setNewInode(number++)
+              .build();
+      part.apply(command);
+      unsent.add(command);
+    } else if (forwards) {
+      List<Long> kept = Footprint.directories(operation).stream().filter(part::holds).toList();
+      sendAndReturn(footprint.stream().filter(inode -> !kept.contains(inode)).toList());
+      Reply reply =
+          tree.run(
+              builder.setForwarded(
+                  Forwarded.newBuilder().setHolder(holder).addAllDirectories(kept)));
+      kept.forEach(
+          id -> assertThat(part.follow(id, reply.getForwarded())).isEqualTo(reply.getErrno() == 0));
+    } else {
+      tree.run(builder);
     }
-  }
-
-  private Directory directory() {
-    return tree.namespace.inodes().directory(top);
-  }
-
-  private void carryOut(Operation operation) {
-    if (!part.covers(operation)) {
-      return;
-    }
-    Command.Builder command =
-        Command.newBuilder().setOperation(operation).setStamp(Messages.time(tree.now() + ++sent));
-    if (operation.hasCreate()) {
-      command.setNewInode(number++);
-    }
-    Command built = command.build();
-    part.apply(built);
-    send(Delegated.newBuilder().setJournal(JOURNAL).setFirst(sent).addCommands(built));
   }
 
   // ---- random commands

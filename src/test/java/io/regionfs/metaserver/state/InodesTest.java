@@ -21,6 +21,10 @@ class InodesTest {
     return names;
   }
 
+  private List<Long> nameless() {
+    return EndangeredFiles.namelessOpenBy(tree.namespace, 1);
+  }
+
   @Test
   void namesAreFoundHoweverManyNumbersWereGiven() {
     inodes.setLastId(1L << 50);
@@ -46,11 +50,11 @@ class InodesTest {
     tree.open(file, 1, false);
 
     tree.unlink(Tree.ROOT, "a");
-    assertThat(inodes.nameless()).isEmpty();
+    assertThat(nameless()).isEmpty();
     tree.unlink(Tree.ROOT, "b");
-    assertThat(inodes.nameless()).containsExactly(file);
+    assertThat(nameless()).containsExactly(file);
     assertThat(names(file)).isEmpty();
     tree.close(file, 1);
-    assertThat(inodes.nameless()).isEmpty();
+    assertThat(nameless()).isEmpty();
   }
 }
