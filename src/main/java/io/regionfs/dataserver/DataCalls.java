@@ -80,9 +80,16 @@ final class DataCalls {
           !memory.sharesSizesByDevice()
               && call.getCopy() == 0
               && memory.findOrNull(new InodeId(call.getInode())) != null;
+      case APPEND -> !memory.sharesSizesByDevice() && canAppendAtOnce(call);
       case GROW -> call.getWriteLease() == 0 && !memory.sharesSizesByDevice();
       default -> false;
     };
+  }
+
+  private boolean canAppendAtOnce(HomeCall call) {
+    LentRegion region =
+        call.getCopy() == 0 ? memory.findOrNull(new InodeId(call.getInode())) : null;
+    return region != null && region.canAppendAtOnce(call.getAppend().getData().size());
   }
 
   /** Whether a {@linkplain #isQuick quick} call would wait for its region now. */

@@ -142,8 +142,8 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     }
     boolean quick = calls.isQuick(call);
     if (quick && !wouldWait(call)) {
-      responder.reply(answer(request, responder));
-    } else if (!(quick ? ordinary : queueFor(call)).offer(() -> answerSlowly(request, responder))) {
+      serve(request, responder);
+    } else if (!(quick ? ordinary : queueFor(call)).offer(() -> serve(request, responder))) {
       responder.reply(HomeReplies.failure(new FsException(Errno.EAGAIN, "the home is overloaded")));
     }
   }
@@ -169,7 +169,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     return call.getCopy() == 0 && call.getWriteLease() == 0 && calls.hasCopies(call);
   }
 
-  private void answerSlowly(Request request, RpcResponder responder) {
+  private void serve(Request request, RpcResponder responder) {
     if (responder.isFenced()) {
       responder.reply(Refusal.fenced());
       return;

@@ -125,6 +125,24 @@ public final class LentRegion {
     return lock.isWantedExclusively() || (lentSlot.isDirect() && host.atomics() == Atomics.DEVICE);
   }
 
+  /**
+   * Whether an append would only copy its bytes now: it needs no memory, no backup and no lock that
+   * is taken.
+   */
+  public boolean canAppendAtOnce(long length) {
+    if (changes().order() != null || isBusy() || !lock.sharedIfAlive()) {
+      return false;
+    }
+    try {
+      long end = slot.size();
+      return lentSlot.direct() == null
+          && memory.isLoaded()
+          && memory.extents().contains(end, end + length);
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
   public LocalPageWriter overwrites() {
     return overwrites;
   }
