@@ -33,7 +33,7 @@ def error(call, *arguments):
 
 
 def warm(directory, files=12):
-    """Makes so many files that the node guesses the next name to be absent."""
+    """Makes so many files that the node holds their closes back."""
     for _ in range(files):
         write(f'{directory}/warm-{next(numbers)}', b'w')
 

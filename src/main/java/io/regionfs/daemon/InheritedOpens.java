@@ -84,7 +84,9 @@ final class InheritedOpens {
                 Collectors.groupingBy(
                     lock -> lock.owner().inode(),
                     Collectors.mapping(
-                        lock -> message(lock, membership.node()), Collectors.toSet())));
+                        lock ->
+                            message(lock, membership.node()).toBuilder().setPid(lock.pid()).build(),
+                        Collectors.toSet())));
     Map<Long, List<FileLock>> waits =
         waits(membership.node()).stream().collect(Collectors.groupingBy(FileLock::getInode));
     Set<LockRecords.Owner> lost = new HashSet<>();
@@ -108,14 +110,7 @@ final class InheritedOpens {
   /** The requests for locks that the kernel sends again. */
   List<FileLock> waits(NodeId node) {
     return records.locks().inheritedWaits().stream()
-        .map(
-            wait ->
-                message(wait, node).toBuilder()
-                    .setKind(
-                        wait.range().exclusive()
-                            ? LockKind.LOCK_KIND_EXCLUSIVE
-                            : LockKind.LOCK_KIND_SHARED)
-                    .build())
+        .map(wait -> message(wait, node))
         .distinct()
         .toList();
   }
@@ -126,6 +121,8 @@ final class InheritedOpens {
         .setNode(node.value())
         .setOwner(lock.owner().number())
         .setFlock(lock.owner().flock())
+        .setKind(
+            lock.range().exclusive() ? LockKind.LOCK_KIND_EXCLUSIVE : LockKind.LOCK_KIND_SHARED)
         .setFirst(lock.range().first())
         .setLast(lock.range().last())
         .build();

@@ -15,7 +15,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The locks that programs take through one open file description. The metadata service grants them.
+ * The locks that programs take through one open file description. {@link Metadata} grants them.
  * {@link HeldLocks} has those of this node, so a request that changes nothing costs no call. Safe
  * for use by many threads. During a call, this class holds no lock of its own.
  */
@@ -191,7 +191,6 @@ final class FileLocks {
       unlock(holder, request, mapped);
       return;
     }
-    open.register();
     if (state.lost() || table.isLost(holder)) {
       throw lost();
     }
@@ -223,8 +222,11 @@ final class FileLocks {
         open.requireUsable();
       }
       try {
-        boolean held = table.meets(holder, request.first(), request.last());
-        metadata.lock(inode, message(request), wait, held);
+        if (!metadata.lockHere(inode, message(request), wait)) {
+          open.register();
+          metadata.lock(
+              inode, message(request), wait, table.meets(holder, request.first(), request.last()));
+        }
         if (isKept(lostLeases) && table.taken(holder, request, this, lostLeases)) {
           return;
         }

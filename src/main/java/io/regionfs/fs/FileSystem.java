@@ -11,7 +11,6 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A filesystem addressed by inode numbers, as in the kernel's requests. The kernel checks
@@ -43,9 +42,13 @@ public interface FileSystem {
    */
   default void keep(InodeId file) {}
 
-  /** Null if permission checks cost the same as {@link #attributes}. */
-  default @Nullable SharedDirectories sharedDirectories() {
-    return null;
+  /**
+   * Whether it is certain that the program has these rights.
+   *
+   * @param wanted bits of {@link io.regionfs.model.ProtectedInode}
+   */
+  default boolean permits(Attributes inode, Caller caller, int wanted) {
+    return false;
   }
 
   /** chmod, chown, utimens and truncate in one step, as in FUSE_SETATTR. */

@@ -152,8 +152,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @Override
-  public SharedDirectories sharedDirectories() {
-    return new SharedDirectories(metadata, directories, new ProtectedInodes(this));
+  public boolean permits(Attributes inode, Caller caller, int wanted) {
+    return new RequestingProgram(caller).has(wanted, new ProtectedInodes(this).of(inode));
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.regionfs.fs;
 import io.regionfs.meta.Requester;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Credentials;
+import io.regionfs.model.ProtectedInode;
 import io.regionfs.posix.ThreadCredentials;
 import org.jspecify.annotations.Nullable;
 
@@ -20,5 +21,14 @@ record RequestingProgram(Caller caller) implements Requester {
     return caller.isSquashed()
         ? known()
         : ThreadCredentials.of(caller.pid(), caller.uid(), caller.gid());
+  }
+
+  /** Whether it is certain that the program has these rights. */
+  boolean has(int rights, ProtectedInode inode) {
+    if (inode.permits(known(), rights)) {
+      return true;
+    }
+    Credentials all = complete();
+    return all != null && inode.permits(all, rights);
   }
 }

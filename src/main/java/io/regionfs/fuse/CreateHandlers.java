@@ -2,7 +2,6 @@ package io.regionfs.fuse;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.fs.SharedDirectories;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.Request;
@@ -63,7 +62,7 @@ final class CreateHandlers {
    * @return false if the name is gone again
    */
   private boolean openExisting(Request in, Reply out, FsException refusal) {
-    SharedDirectories rights = fileSystem.sharedDirectories();
+
     int flags = in.int32(Create.FLAGS);
     Attributes found;
     OpenFile file;
@@ -73,9 +72,8 @@ final class CreateHandlers {
         fileSystem.forgotten(found.inode(), 1); // the kernel does not hear of this lookup
         throw new FsException(Errno.EISDIR, "made by another host meanwhile", refusal);
       }
-      if (rights == null
-          || found.type() != FileType.FILE
-          || !rights.permits(found, in.caller(), RootSquash.wantedBy(flags))
+      if (found.type() != FileType.FILE
+          || !fileSystem.permits(found, in.caller(), RootSquash.wantedBy(flags))
           || (found.uid() != in.caller().uid()
               && (fileSystem.attributes(in.node()).mode() & STICKY) != 0)) {
         throw refusal;

@@ -44,7 +44,7 @@ final class Dispatcher implements AutoCloseable {
   private final LockHandlers locks;
   private final Interrupts interrupts;
   private final EstaleRetries retries;
-  private final SharedCreates creates;
+
   private final PathWalks walks;
   private final MountRecords records;
   private final ResentRequests resent;
@@ -71,7 +71,7 @@ final class Dispatcher implements AutoCloseable {
     EntryReplies entries = new EntryReplies(fileSystem, caches);
     ListingThreads listers = new ListingThreads(caches::now);
     this.names = new NameHandlers(fileSystem, caches, entries, retries, listers);
-    this.creates = new SharedCreates(fileSystem, entries, retries);
+
     FailedWrites failedWrites = new FailedWrites();
     this.inodes = new InodeHandlers(fileSystem, caches, retries, failedWrites);
     this.files = new FileHandlers(fileSystem, caches, entries, passThrough, failedWrites, records);
@@ -222,9 +222,7 @@ final class Dispatcher implements AutoCloseable {
   }
 
   private void dispatch(int opcode, Request in, Reply out) {
-    if (creates.answers(opcode, in, out)) {
-      return;
-    }
+
     switch (opcode) {
       case Opcode.READ -> files.read(in, out);
       case Opcode.WRITE -> files.write(in, out);
@@ -243,8 +241,7 @@ final class Dispatcher implements AutoCloseable {
       case Opcode.RENAME2 -> names.rename2(in, out);
       case Opcode.LINK -> names.link(in, out);
       case Opcode.OPEN -> files.open(in, out);
-      case Opcode.CREATE ->
-          creates.create(in, () -> newFiles.create(in, out, retries.mayRestart(in.thread())));
+      case Opcode.CREATE -> newFiles.create(in, out, retries.mayRestart(in.thread()));
       case Opcode.TMPFILE -> newFiles.tmpfile(in, out);
       case Opcode.RELEASE -> locks.release(in, out);
       case Opcode.FLUSH -> locks.flush(in, out);

@@ -36,21 +36,6 @@ final class EntryReplies {
     send(out, directory, name, mark, entry.get(), () -> out.send(Entry.END));
   }
 
-  /**
-   * Sends an entry whose attributes the kernel may not cache.
-   *
-   * @return false if there is no entry; then nothing was sent
-   */
-  boolean sendUncached(
-      Reply out, InodeId directory, Name name, Supplier<@Nullable Attributes> entry) {
-    long mark = caches.mark(directory);
-    Attributes found = entry.get();
-    if (found != null) {
-      send(out, directory, name, mark, found, KernelCaches.NOT_LEASED, () -> out.send(Entry.END));
-    }
-    return found != null;
-  }
-
   /** Sends an inode whose name the kernel may not cache. */
   void send(Reply out, Attributes inode) {
     send(out, inode.inode(), null, KernelCaches.NOT_LEASED, inode, () -> out.send(Entry.END));
@@ -69,17 +54,7 @@ final class EntryReplies {
       long mark,
       Attributes found,
       Sender sender) {
-    send(out, directory, name, mark, found, caches.mark(found.inode()), sender);
-  }
-
-  private void send(
-      Reply out,
-      InodeId directory,
-      @Nullable Name name,
-      long mark,
-      Attributes found,
-      long inodeMark,
-      Sender sender) {
+    long inodeMark = caches.mark(found.inode());
     Attributes current = current(found, inodeMark);
     caches.pageCache().beforeAttributes(current, 0);
     long now = caches.now();

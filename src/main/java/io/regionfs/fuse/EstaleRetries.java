@@ -3,7 +3,6 @@ package io.regionfs.fuse;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.Request;
-import io.regionfs.fuse.protocol.RequestLayout.Header;
 import io.regionfs.fuse.protocol.RequestLayout.Rename;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -64,19 +63,7 @@ final class EstaleRetries {
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Retry(
-      int opcode,
-      long end,
-      boolean done,
-      @Nullable Attributes found,
-      byte @Nullable [] target,
-      @Nullable Reserved reserved) {}
-
-  /** See {@link #reserve}. */
-  private record Reserved(InodeId directory, Name name, Attributes file) {
-    boolean isOf(InodeId parent, Name child) {
-      return directory.equals(parent) && name.equals(child);
-    }
-  }
+      int opcode, long end, boolean done, @Nullable Attributes found, byte @Nullable [] target) {}
 
   EstaleRetries(FileSystem fileSystem, RepeatedCalls calls) {
     this.calls = calls;
@@ -96,10 +83,7 @@ final class EstaleRetries {
 
   private FsException told(Request in, int opcode, FsException refusal) {
     if (refusal.errno() == Errno.ESTALE && opcode == Opcode.CREATE) {
-      Retry prepared = current(in.thread());
-      if (prepared == null || prepared.reserved == null) {
-        begin(in.thread(), opcode);
-      }
+      begin(in.thread(), opcode);
     }
     if (refusal.errno() != Errno.ENOENT || !isInodeGone(in, opcode)) {
       return refusal;
@@ -126,7 +110,7 @@ final class EstaleRetries {
     if (retry != null && thread != 0 && RepeatedCalls.endsCall(opcode)) {
       retries.remove(thread);
     } else if (retry != null && !retry.done && retry.opcode == opcode) {
-      put(thread, new Retry(retry.opcode, retry.end, true, retry.found, retry.target, null));
+      put(thread, new Retry(retry.opcode, retry.end, true, retry.found, retry.target));
     }
   }
 
@@ -179,7 +163,7 @@ final class EstaleRetries {
   }
 
   private void begin(int thread, int opcode) {
-    put(thread, new Retry(opcode, System.nanoTime() + RETRY_NANOS, false, null, null, null));
+    put(thread, new Retry(opcode, System.nanoTime() + RETRY_NANOS, false, null, null));
   }
 
   private void put(int thread, Retry retry) {
@@ -218,53 +202,6 @@ final class EstaleRetries {
     return inode;
   }
 
-  /** For a LOOKUP of a name that is absent: the file that was {@link #reserve}d, or null. */
-  @Nullable Attributes takeReserved(Request in) {
-    Retry retry = current(in.thread());
-    Reserved reserved = retry == null ? null : retry.reserved;
-    if (retry == null || reserved == null || !reserved.isOf(in.node(), in.name(Header.BYTES))) {
-      return null;
-    }
-    remember(in.thread(), retry, reserved.file, null, null);
-    return reserved.file;
-  }
-
-  /**
-   * Prepares the answer ESTALE to a CREATE whose name was only guessed to be absent. A file of that
-   * name is kept for the retry, which gets it even if the name is removed meanwhile. Otherwise the
-   * retry would send another CREATE, and could not be repeated if the name is made once more.
-   *
-   * @return false if the name does not exist
-   */
-  boolean reserve(Request in, Name name) {
-    Retry retry =
-        new Retry(Opcode.CREATE, System.nanoTime() + RETRY_NANOS, false, null, null, null);
-    try {
-      Attributes found = fileSystem.lookup(in.node(), name);
-      if (found.type() == FileType.FILE) {
-        fileSystem.keep(found.inode());
-        remember(in.thread(), retry, found, null, new Reserved(in.node(), name, found));
-      } else if (found.type() == FileType.DIRECTORY) {
-        fileSystem.forgotten(found.inode(), 1); // the kernel does not hear of this lookup
-      }
-      return true;
-    } catch (FsException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-      return false;
-    }
-  }
-
-  private void remember(
-      int thread,
-      Retry retry,
-      Attributes found,
-      byte @Nullable [] target,
-      @Nullable Reserved reserved) {
-    put(thread, new Retry(retry.opcode, retry.end, retry.done, found, target, reserved));
-  }
-
   private Attributes lookupToUse(int thread, Retry retry, InodeId directory, Name name) {
     long end = System.nanoTime() + RETRY_NANOS;
     while (true) {
@@ -276,9 +213,7 @@ final class EstaleRetries {
         } else if (found.type() == FileType.SYMLINK) {
           target = fileSystem.readLink(found.inode());
         }
-        Reserved reserved = retry.reserved;
-        boolean used = reserved != null && reserved.isOf(directory, name);
-        remember(thread, retry, found, target, used ? null : reserved);
+        put(thread, new Retry(retry.opcode, retry.end, retry.done, found, target));
         return found;
       } catch (FsException e) {
         // The inode is gone already. The name may have another inode now.

@@ -67,10 +67,7 @@ final class NameHandlers {
     try {
       found = retries.lookup(in, name);
     } catch (FsException e) {
-      Attributes reserved = e.errno() == Errno.ENOENT ? retries.takeReserved(in) : null;
-      if (reserved != null) {
-        entries.send(out, reserved);
-      } else if (e.errno() != Errno.ENOENT || !absent(out, directory, name, mark)) {
+      if (e.errno() != Errno.ENOENT || !absent(out, directory, name, mark)) {
         throw e;
       }
       return;

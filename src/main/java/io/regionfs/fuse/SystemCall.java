@@ -41,7 +41,7 @@ record SystemCall(long number, long first, long second, long third) {
   }
 
   /** What the kernel says of the thread; empty if it is {@link #HIDDEN}. */
-  static String text(int thread) {
+  private static String text(int thread) {
     if (thread == 0) {
       return "";
     }

@@ -13,6 +13,7 @@ import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Commands {
   private static final long REJOIN_PAUSE_MILLIS = 100;
+  private static final long SERIES_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
   private static final int MOST_QUOTA_ATTEMPTS = 100;
 
   private final Environment environment;
@@ -33,6 +35,9 @@ final class Commands {
   private volatile NodeId self = NodeId.NONE;
   private volatile boolean closed;
 
+  /** When the service was last asked for a file that this host writes. */
+  private volatile long lastFileAt;
+
   /** Builds an operation for a node. */
   interface NodeOperation {
     Operation.Builder of(NodeId node);
@@ -43,6 +48,7 @@ final class Commands {
     this.leasedOpens = leasedOpens;
     this.calls = calls;
     this.cache = cache;
+    this.lastFileAt = environment.nanos() - SERIES_NANOS;
   }
 
   /** Sets the node that this client speaks for. */
@@ -78,7 +84,7 @@ final class Commands {
    */
   Reply send(Operation.Builder operation, @Nullable InodeId... touched) {
     List<InodeId> inodes = distinct(touched);
-    List<InodeId> forgotten = withPartialLeases(operation, inodes);
+    List<InodeId> forgotten = withPartialLeases(inodes);
     cache.change(forgotten);
     try {
       Reply own = delegated.execute(operation);
@@ -93,10 +99,10 @@ final class Commands {
   }
 
   /** Adds the keys of the partial leases that the command ends. */
-  private List<InodeId> withPartialLeases(Operation.Builder operation, List<InodeId> inodes) {
+  private List<InodeId> withPartialLeases(List<InodeId> inodes) {
     List<InodeId> all = inodes;
     for (InodeId inode : inodes) {
-      if (PartialLeases.isHeld(cache, inode) && !PartialLeases.survive(operation, inode.value())) {
+      if (PartialLeases.isHeld(cache, inode)) {
         all = all == inodes ? new ArrayList<>(inodes) : all;
         all.add(PartialLeases.key(inode));
       }
@@ -142,7 +148,10 @@ final class Commands {
     Create create = operation.getCreate();
     // A file at another host needs the whole lease of its only writer, for the kernel's pages.
     if (create.getOpenForWrite() && create.getHome() == self.value()) {
-      request.setPartialLease(PartialLeases.isHeld(cache, new InodeId(create.getParent())));
+      // The lease delays the close, which pays only if further closes can join it.
+      long now = environment.nanos();
+      request.setPartialLease(now - lastFileAt < SERIES_NANOS);
+      lastFileAt = now;
     }
     Reply reply = command(request);
     if (operation.getCreate().hasHolder() && reply.getErrno() == 0) {

@@ -8,6 +8,7 @@ import io.regionfs.proto.EndLocks;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.LockKind;
 import io.regionfs.proto.LockReply;
+import io.regionfs.proto.LockRight;
 import io.regionfs.proto.LockState;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
@@ -59,13 +60,28 @@ final class LockCalls implements AutoCloseable {
   private final Map<Holder, CompletableFuture<?>> unsettled = new ConcurrentHashMap<>();
 
   private final Workers afterwards;
+  private final CachedLocks cached;
 
   private record Holder(InodeId inode, long owner, boolean flock) {}
 
-  LockCalls(Environment environment, Commands commands) {
+  LockCalls(Environment environment, Commands commands, NodeCache cache, LeasedOpens opens) {
     this.environment = environment;
     this.afterwards = new Workers(environment, "metadata-locks", Integer.MAX_VALUE);
     this.commands = commands;
+    this.cached = new CachedLocks(environment, new RightCalls(cache, opens), afterwards);
+  }
+
+  CachedLocks cached() {
+    return cached;
+  }
+
+  /** See {@link Metadata#lockHere}. */
+  boolean lockHere(InodeId inode, Lock lock, boolean wait) {
+    try {
+      return cached.lock(inode, lock, wait);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
   }
 
   /** See {@link Metadata#lock}. */
@@ -217,7 +233,9 @@ final class LockCalls implements AutoCloseable {
 
   /** See {@link Metadata#unlock}. */
   void unlock(InodeId inode, Lock lock) {
-    end(new Holder(inode, lock.owner(), lock.flock()), unlocking(inode, lock));
+    if (!cached.unlock(inode, lock)) {
+      end(new Holder(inode, lock.owner(), lock.flock()), unlocking(inode, lock));
+    }
   }
 
   private Operation.Builder unlocking(InodeId inode, Lock lock) {
@@ -227,6 +245,9 @@ final class LockCalls implements AutoCloseable {
 
   /** See {@link Metadata#endLocks}. */
   void end(InodeId inode, long owner, boolean flock) {
+    if (cached.unlock(inode, new Lock(owner, flock, false, 0, Long.MAX_VALUE, 0))) {
+      return;
+    }
     EndLocks end =
         EndLocks.newBuilder()
             .setInode(inode.value())
@@ -328,5 +349,59 @@ final class LockCalls implements AutoCloseable {
   @Override
   public void close() {
     afterwards.close();
+  }
+
+  private final class RightCalls implements CachedLocks.Service {
+    private final NodeCache cache;
+    private final LeasedOpens opens;
+
+    RightCalls(NodeCache cache, LeasedOpens opens) {
+      this.cache = cache;
+      this.opens = opens;
+    }
+
+    @Override
+    public boolean isLeaseHeld() {
+      return cache.leasedNanos() > 0;
+    }
+
+    /** A repeated unlock could end a later lock. Locks of a delegated file need no call anyway. */
+    @Override
+    public boolean mayTake(InodeId file) {
+      return unsettled.isEmpty() && !commands.delegated().holds(file);
+    }
+
+    @Override
+    public boolean take(InodeId file, long number) {
+      try {
+        Reply reply = commands.send(Operation.newBuilder().setTakeLockRight(right(file, number)));
+        return reply.getLock().getState() == LockState.LOCK_STATE_GRANTED;
+      } catch (FsException e) {
+        if (e.isOutcomeUnknown()) {
+          throw e;
+        }
+        LOG.debug("The service keeps the locks of inode {}: {}", file, e.getMessage());
+        return false;
+      }
+    }
+
+    @Override
+    public void onOpening(InodeId file) {
+      var unused = opens.report(List.of(file));
+    }
+
+    @Override
+    public boolean giveBack(InodeId file, long number, List<Lock> held) {
+      LockRight.Builder right = right(file, number);
+      held.forEach(lock -> right.addHeld(message(file, lock)));
+      return sendUntilDone(Operation.newBuilder().setReturnLockRight(right)) != null;
+    }
+
+    private LockRight.Builder right(InodeId file, long number) {
+      return LockRight.newBuilder()
+          .setInode(file.value())
+          .setNode(commands.self().value())
+          .setNumber(number);
+    }
   }
 }

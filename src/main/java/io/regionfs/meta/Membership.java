@@ -528,6 +528,7 @@ public final class Membership implements AutoCloseable {
     lostLeases.set(lostBeforeJoin + 1);
     metadata.delegated().onLeaseLost();
     join(joined.getNode(), null);
+    metadata.locks().cached().onJoined();
     long lost = lostLeases.get();
     lostBeforeJoin = lost;
     callbacks.execute(

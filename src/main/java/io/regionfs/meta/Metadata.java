@@ -97,12 +97,6 @@ public interface Metadata extends AutoCloseable {
   /** ENOENT if the inode is gone, that is, it has no name and no node has it open. */
   Attributes attributes(InodeId inode);
 
-  /**
-   * As {@link #attributes} for a directory, but the size, times and link count may be old. It takes
-   * no call while only names in the directory change.
-   */
-  Attributes permissions(InodeId directory);
-
   /** The inode of a name if it is cached, else null. */
   @Nullable InodeId cachedChild(InodeId parent, Name name);
 
@@ -289,6 +283,14 @@ public interface Metadata extends AutoCloseable {
    * @param held whether the owner already has a lock on some of these bytes
    */
   void lock(InodeId inode, Lock lock, boolean wait, boolean held);
+
+  /**
+   * As {@link #lock}, if this node can grant the locks of the file by itself. An open under a lease
+   * is enough for that.
+   *
+   * @return false if {@link #lock} has to follow
+   */
+  boolean lockHere(InodeId inode, Lock lock, boolean wait);
 
   /**
    * Releases the owner's locks on these bytes. If the service cannot be reached, the release is

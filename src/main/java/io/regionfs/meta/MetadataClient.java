@@ -90,12 +90,12 @@ public final class MetadataClient implements Metadata {
     this.environment = environment;
     this.cache = new NodeCache(environment);
     this.leasedOpens = new LeasedOpens(cache);
-    this.partial = new PartialLeases(cache, this::answer);
+    this.partial = new PartialLeases(cache);
     this.evictions = new EvictionCalls(environment, this::callBehindJournal);
     this.known = new KnownNodes(environment, this::tryToListNodes, this::nodes);
     this.calls = new LeaderCalls(environment, replicas, options);
     this.commands = new Commands(environment, calls, cache, leasedOpens);
-    this.locks = new LockCalls(environment, commands);
+    this.locks = new LockCalls(environment, commands, cache, leasedOpens);
     this.queries =
         new CachedQueries(
             environment, cache, this::answer, inode -> commands.delegated().holds(inode));
@@ -127,11 +127,6 @@ public final class MetadataClient implements Metadata {
   public Attributes attributes(InodeId inode) {
     Attributes written = partial.written(inode);
     return written != null ? written : queries.attributes(inode);
-  }
-
-  @Override
-  public Attributes permissions(InodeId directory) {
-    return partial.permissions(directory);
   }
 
   @Override
@@ -318,6 +313,11 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
+  public boolean lockHere(InodeId inode, Lock lock, boolean wait) {
+    return locks.lockHere(inode, lock, wait);
+  }
+
+  @Override
   public void unlock(InodeId inode, Lock lock) {
     locks.unlock(inode, lock);
   }
@@ -330,7 +330,7 @@ public final class MetadataClient implements Metadata {
   @Override
   public @Nullable Lock conflicting(InodeId inode, Lock lock) {
     Query.Builder query = Query.newBuilder().setConflictingLock(locks.message(inode, lock));
-    return locks.conflicting(ask(query).getLock());
+    return locks.cached().conflicting(inode, lock, () -> locks.conflicting(ask(query).getLock()));
   }
 
   @Override

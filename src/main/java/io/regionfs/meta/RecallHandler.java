@@ -10,6 +10,7 @@ import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.threads.Workers;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
@@ -96,9 +97,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
       if (recall.getAll()) {
         cache.forgetAll();
       }
-      if (recall.getDelegatedCount() > 0) {
-        delegated.get().onRecall(recall.getDelegatedList(), recall.getForOthers());
-      }
+      recallDelegated(recall);
     } catch (RuntimeException e) {
       responder.reply(Refusal.of(Errno.EIO, "could not forget: " + e));
       return;
@@ -111,6 +110,21 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
             .addAllRecentOpens(
                 recentOpens.take(recall.getDelegatedList().stream().map(InodeId::new).toList()))
             .build());
+  }
+
+  /** The complement of an inode's number stands for the right to grant its locks. */
+  private void recallDelegated(Recall recall) {
+    List<Long> inodes = new ArrayList<>();
+    for (long key : recall.getDelegatedList()) {
+      if (key < 0) {
+        locks.cached().onRecall(new InodeId(~key));
+      } else {
+        inodes.add(key);
+      }
+    }
+    if (!inodes.isEmpty()) {
+      delegated.get().onRecall(inodes, recall.getForOthers());
+    }
   }
 
   /** Refuses all further recalls. Close the {@link Membership} first. */

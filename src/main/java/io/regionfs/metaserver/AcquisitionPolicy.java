@@ -2,6 +2,7 @@ package io.regionfs.metaserver;
 
 import io.regionfs.metaserver.state.AcquisitionChoice;
 import io.regionfs.metaserver.state.Footprint;
+import io.regionfs.metaserver.state.LockRights;
 import io.regionfs.metaserver.state.NamedInodes;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.AcquireInodes;
@@ -70,6 +71,10 @@ final class AcquisitionPolicy {
     }
     if (query.hasLookup() || query.hasList()) {
       readers.note(NamedInodes.of(query), node, clock.getAsLong());
+    }
+    long locked = LockRights.lockedBy(request.getOperation());
+    if (locked != 0) {
+      writers.note(LockRights.key(locked), node, clock.getAsLong());
     }
     for (long directory : Footprint.directories(request.getOperation())) {
       writers.note(directory, node, clock.getAsLong());

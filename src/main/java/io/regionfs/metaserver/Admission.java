@@ -53,7 +53,7 @@ final class Admission {
       return false;
     }
     return switch (operation.getOperationCase()) {
-      case DELEGATED, RESERVE_INODES, SALVAGE -> true;
+      case DELEGATED, RESERVE_INODES, SALVAGE, RETURN_LOCK_RIGHT -> true;
       case REMOVE, EVICT, DROPPED, END_EXPORT, SETTLE, CANCEL_LOCK, END_LOCKS -> true;
       case LOCK -> operation.getLock().getKind() == LockKind.LOCK_KIND_UNLOCK;
       // Readers would use the reserve up. Their closes are deferred like their opens.

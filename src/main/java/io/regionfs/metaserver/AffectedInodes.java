@@ -83,7 +83,7 @@ final class AffectedInodes {
           FORGET_NODE,
           DROPPED ->
           true;
-      case LOCK, CANCEL_LOCK, END_LOCKS, SET_QUOTA -> true;
+      case LOCK, CANCEL_LOCK, END_LOCKS, TAKE_LOCK_RIGHT, RETURN_LOCK_RIGHT, SET_QUOTA -> true;
       case REPAIR_QUOTAS, REQUEST_ALLOWANCE -> true;
       default -> false;
     };

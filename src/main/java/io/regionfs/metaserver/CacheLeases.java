@@ -4,6 +4,7 @@ import io.regionfs.meta.PartialLeases;
 import io.regionfs.meta.ReadReports;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.Delegations;
+import io.regionfs.metaserver.state.LockRights;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.state.Replica;
@@ -210,6 +211,10 @@ final class CacheLeases {
     ticks.setWithin(TICK);
   }
 
+  boolean canRecall() {
+    return outboxes != null;
+  }
+
   /** Adds something to a node's outbox, if nodes can be called. */
   void tell(int node, Consumer<Outbox> addition) {
     if (outboxes != null) {
@@ -226,6 +231,12 @@ final class CacheLeases {
    * @param heard the holders that have sent their journals since the query arrived
    */
   private CompletableFuture<Reply> answer(Request request, List<Integer> heard) {
+    long locked = request.getQuery().getConflictingLock().getInode();
+    if (locked != 0
+        && replica.<Integer>read(names -> names.inodes().lockRights().holder(locked)) != 0) {
+      return delegations.afterReturn(
+          request.getNode(), List.of(LockRights.key(locked)), () -> answer(request, heard));
+    }
     PendingChange hold = recalls.earlierTerms();
     if (hold == null) {
       Object found = replica.read(namespace -> attempt(namespace, request, heard));

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver;
 
 import io.regionfs.metaserver.state.FixedReplies;
+import io.regionfs.metaserver.state.LockRights;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Operation;
@@ -20,6 +21,8 @@ import java.util.stream.Collectors;
 /**
  * Asks nodes to return delegated inodes that somebody else needs, and lets calls wait for that. An
  * inode is returned by a command of its node, after all commands that the node applied to it.
+ *
+ * <p>{@link LockRights} are recalled in the same way.
  *
  * <p>If the node has ended without returning its inodes, the calls fail with EIO: some names in
  * them may be known to that node only. If the log has no room for the return, they fail with
@@ -137,7 +140,7 @@ final class DelegationRecalls {
   }
 
   private int holderOf(long inode) {
-    return replica.read(names -> names.inodes().delegations().holder(inode));
+    return replica.read(names -> names.inodes().holderOf(inode));
   }
 
   /** Asks all living nodes for all their inodes, unless they are being asked. */
@@ -191,11 +194,11 @@ final class DelegationRecalls {
 
   /** Called when a command was applied. */
   void applied(Operation operation) {
-    boolean mayFree =
-        operation.hasDelegated() || operation.hasExpireNode() || operation.hasAddNode();
+    boolean returns = operation.hasDelegated() || operation.hasReturnLockRight();
+    boolean mayFree = returns || operation.hasExpireNode() || operation.hasAddNode();
     if (mayFree && !awaited.isEmpty()) {
       for (Awaited one : heldBy(0)) {
-        if (one.byOthers && operation.hasDelegated()) {
+        if (one.byOthers && returns) {
           shared.accept(List.of(one.inode()));
         }
         end(one, Optional.empty());

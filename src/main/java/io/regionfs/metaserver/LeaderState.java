@@ -3,6 +3,8 @@ package io.regionfs.metaserver;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.ReadReports;
 import io.regionfs.metaserver.state.Changes;
+import io.regionfs.metaserver.state.LockCommands;
+import io.regionfs.metaserver.state.LockRights;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
@@ -11,6 +13,7 @@ import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.FileLock;
+import io.regionfs.proto.LockRight;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.RecentOpen;
 import io.regionfs.proto.Reply;
@@ -18,6 +21,7 @@ import io.regionfs.proto.Request;
 import io.regionfs.proto.RequestAllowance;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -180,7 +184,8 @@ final class LeaderState {
   private CompletableFuture<Reply> begin(Request request, Operation operation) {
     return switch (operation.getOperationCase()) {
       case ACQUIRE -> CompletableFuture.completedFuture(acquisitions.refusalOfTree());
-      case ACQUIRE_INODES -> acquire(request);
+      case ACQUIRE_INODES -> answeredOr(request, this::acquire);
+      case TAKE_LOCK_RIGHT -> answeredOr(request, this::takeLockRight);
       case END_EXPORT ->
           exports
               .recallNamesOf(operation.getEndExport())
@@ -303,7 +308,9 @@ final class LeaderState {
                     request.getNode(), reply.getDelegatedList(), () -> propose(request, operation));
               }
               // A holder that waits for inode numbers sends no return either.
-              if ((operation.hasDelegated() || operation.hasReserveInodes())
+              if ((operation.hasDelegated()
+                      || operation.hasReserveInodes()
+                      || operation.hasReturnLockRight())
                   && reply.getErrno() == Errno.ENOSPC.code()) {
                 delegations.refused(
                     operation.hasDelegated()
@@ -342,14 +349,30 @@ final class LeaderState {
         .thenApply(made -> reply); // a node that is away adds nothing
   }
 
-  /** A node that can get nothing now is told so without a command. */
-  private CompletableFuture<Reply> acquire(Request request) {
+  /**
+   * For commands that the leader may refuse without the log. A repeated one gets its first reply.
+   */
+  private CompletableFuture<Reply> answeredOr(
+      Request request, Function<Request, CompletableFuture<Reply>> decision) {
     Reply known =
         replica.<@Nullable Reply>read(
             names -> names.answered(request.getClientId(), request.getSequence()));
-    if (known != null) {
-      return CompletableFuture.completedFuture(known);
-    }
+    return known != null ? CompletableFuture.completedFuture(known) : decision.apply(request);
+  }
+
+  private CompletableFuture<Reply> takeLockRight(Request request) {
+    LockRight right = request.getOperation().getTakeLockRight();
+    boolean free =
+        caches.canRecall()
+            && !admission.isShort()
+            && !acquisitions.isShared(LockRights.key(right.getInode()), right.getNode())
+            && replica.<Boolean>read(names -> names.locks().isUnlocked(right.getInode()));
+    return free
+        ? propose(request, request.getOperation())
+        : CompletableFuture.completedFuture(LockCommands.DENIED);
+  }
+
+  private CompletableFuture<Reply> acquire(Request request) {
     AcquireInodes sent = request.getOperation().getAcquireInodes();
     AcquireInodes asked =
         sent.toBuilder().setTakesVital(sent.getTakesVital() || members.hasOnlyOne()).build();

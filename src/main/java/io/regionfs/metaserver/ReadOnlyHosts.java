@@ -5,6 +5,8 @@ import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Close;
+import io.regionfs.proto.FileLock;
+import io.regionfs.proto.LockRight;
 import io.regionfs.proto.Membership;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
@@ -47,11 +49,18 @@ final class ReadOnlyHosts {
       case CLOSE -> permits(operation.getClose());
       case CLOSE_FILES ->
           operation.getCloseFiles().getClosesList().stream().allMatch(this::permits);
+      case TAKE_LOCK_RIGHT -> isReadOnly(operation.getTakeLockRight().getNode());
+      case RETURN_LOCK_RIGHT -> permits(operation.getReturnLockRight());
       case LOCK -> isReadOnly(operation.getLock().getNode());
       case CANCEL_LOCK -> isReadOnly(operation.getCancelLock().getNode());
       case END_LOCKS -> isReadOnly(operation.getEndLocks().getNode());
       default -> false;
     };
+  }
+
+  private boolean permits(LockRight right) {
+    return isReadOnly(right.getNode())
+        && right.getHeldList().stream().map(FileLock::getNode).allMatch(this::isReadOnly);
   }
 
   private boolean permits(Close close) {

@@ -83,7 +83,7 @@ class SharedDirectoriesTest extends DelegationScript {
     /** Makes a file as a mount does, under partial leases, and sometimes changes it meanwhile. */
     private InodeId write(InodeId directory, String file) {
       Metadata own = nodes.get(0).metadata();
-      assertThat(own.permissions(directory).type()).isEqualTo(FileType.DIRECTORY);
+
       InodeId made = openFile(nodes.get(0), directory, file, nodes.get(0).id());
       if (random.nextInt(TURN / 4) == 0) {
         AttributeChange change =

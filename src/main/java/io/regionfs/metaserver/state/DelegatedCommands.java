@@ -137,8 +137,10 @@ final class DelegatedCommands {
         opens == null
             || (opens.nodes().equals(List.of(node)) && !opens.isShared() && opens.locks() == null);
     boolean known = !inode.isAtHome() || (opens != null && opens.isWritten());
+    int locker = inodes.lockRights().holder(inode.id);
     return alone
         && known
+        && (locker == 0 || locker == node)
         && inode.links > 0
         && !inodes.delegations().isDelegated(inode.id)
         && !CacheCommands.isCached(inode)
@@ -253,6 +255,10 @@ final class DelegatedCommands {
    * The delegated inodes that have to be returned before this command can be applied; usually none.
    */
   List<Long> heldFor(Operation operation) {
+    long locked = LockRights.lockedBy(operation);
+    if (inodes.lockRights().holder(locked) != 0) {
+      return List.of(LockRights.key(locked));
+    }
     if (delegations.isEmpty()) {
       return List.of();
     }

@@ -3,6 +3,7 @@ package io.regionfs.metaserver.state;
 import io.regionfs.proto.AddReplica;
 import io.regionfs.proto.Export;
 import io.regionfs.proto.HostAllowanceList;
+import io.regionfs.proto.LockRight;
 import io.regionfs.proto.SnapshotAllowance;
 import io.regionfs.proto.SnapshotDead;
 import io.regionfs.proto.SnapshotDelegations;
@@ -44,6 +45,9 @@ final class GlobalRecords {
     for (SnapshotDelegations held : namespace.inodes().delegations().records()) {
       records.add(SnapshotRecord.newBuilder().setDelegations(held).build());
     }
+    for (LockRight right : namespace.inodes().lockRights().records()) {
+      records.add(SnapshotRecord.newBuilder().setLockRight(right).build());
+    }
     Quotas quotas = namespace.inodes().quotas();
     for (Quota quota : quotas.all()) {
       records.add(SnapshotRecord.newBuilder().setQuota(quota.record()).build());
@@ -78,6 +82,7 @@ final class GlobalRecords {
       case MEMBER -> namespace.nodes().restore(record.getMember());
       case EXPORT -> namespace.inodes().exports().restore(record.getExport());
       case DELEGATIONS -> namespace.inodes().delegations().restore(record.getDelegations());
+      case LOCK_RIGHT -> namespace.inodes().lockRights().add(record.getLockRight());
       case QUOTA -> namespace.inodes().quotas().add(new Quota(record.getQuota()));
       case ALLOWANCE -> namespace.inodes().quotas().allowances().restore(record.getAllowance());
       case HOST_ALLOWANCES ->

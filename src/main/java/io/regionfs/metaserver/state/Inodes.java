@@ -34,6 +34,7 @@ public final class Inodes {
   private final LayoutTable layouts = new LayoutTable();
   private final Interner<Xattrs> sharedXattrs = new Interner<>();
   private final Interner<ByteString> sharedBytes = new Interner<>();
+  private final LockRights lockRights = new LockRights();
   private final Exports exports = new Exports();
   private final NavigableSet<Long> evicting = new TreeSet<>();
   private final TreeSet<Long> caches = new TreeSet<>();
@@ -74,6 +75,15 @@ public final class Inodes {
 
   public Delegations delegations() {
     return delegations;
+  }
+
+  public LockRights lockRights() {
+    return lockRights;
+  }
+
+  /** The node that has a delegated inode or a {@link LockRights#key}; 0: none. */
+  public int holderOf(long key) {
+    return key < 0 ? lockRights.holder(LockRights.key(key)) : delegations.holder(key);
   }
 
   public Quotas quotas() {
@@ -353,6 +363,7 @@ public final class Inodes {
       removed.add(inode.id);
     }
     exports.remove(inode.id);
+    lockRights.remove(inode.id);
     evicting.remove(inode.id);
     caches.remove(inode.id);
     delegations.remove(inode.id);

@@ -6,12 +6,14 @@ import io.regionfs.proto.EndLocks;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.LockKind;
 import io.regionfs.proto.LockReply;
+import io.regionfs.proto.LockRight;
 import io.regionfs.proto.LockState;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,7 +44,7 @@ public final class LockCommands {
 
   private static final Reply GRANTED = reply(LockState.LOCK_STATE_GRANTED);
   private static final Reply WAITING = reply(LockState.LOCK_STATE_WAITING);
-  private static final Reply DENIED = reply(LockState.LOCK_STATE_DENIED);
+  public static final Reply DENIED = reply(LockState.LOCK_STATE_DENIED);
 
   private final Inodes inodes;
   private final Nodes nodes;
@@ -65,10 +67,11 @@ public final class LockCommands {
     return total;
   }
 
-  /** Whether an owner at this node holds a lock, or waits for one. */
+  /** Whether an owner at this node may hold a lock, or waits for one. */
   public boolean isAnyOf(int node) {
     Nodes.Member member = nodes.find(node);
-    return total > 0 && member != null && member.opens().anyMatch(id -> hasAny(id, node));
+    return !inodes.lockRights().of(node).isEmpty()
+        || (total > 0 && member != null && member.opens().anyMatch(id -> hasAny(id, node)));
   }
 
   private boolean hasAny(long id, int node) {
@@ -86,6 +89,32 @@ public final class LockCommands {
         && !lock.getFlock()
         && locks != null
         && locks.conflicting(lock) != null;
+  }
+
+  /**
+   * Whether the file exists, and has neither locks nor a holder of its {@linkplain LockRights
+   * right}.
+   */
+  public boolean isUnlocked(long id) {
+    Inode inode = inodes.find(id);
+    return inode != null
+        && (inode.opens == null || inode.opens.locks() == null)
+        && inodes.lockRights().holder(id) == 0;
+  }
+
+  Reply take(LockRight right) {
+    if (!nodes.isLiving(right.getNode()) || !isUnlocked(right.getInode())) {
+      return DENIED;
+    }
+    inodes.lockRights().add(right);
+    return GRANTED;
+  }
+
+  /** Adds the locks that a node has granted by its right. It has the file open. */
+  void adopt(Inode inode, List<FileLock> held) {
+    Opens opens = Objects.requireNonNull(inode.opens);
+    InodeLocks locks = Objects.requireNonNullElseGet(opens.locks(), InodeLocks::new);
+    change(inode, opens, locks, () -> held.forEach(locks::hold));
   }
 
   Reply run(Operation operation) {
@@ -119,7 +148,7 @@ public final class LockCommands {
     return GRANTED;
   }
 
-  private static void check(FileLock lock) {
+  static void check(FileLock lock) {
     boolean ordered = lock.getFirst() >= 0 && lock.getFirst() <= lock.getLast();
     boolean known =
         switch (lock.getKind()) {

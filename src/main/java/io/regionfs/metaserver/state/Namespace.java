@@ -173,6 +173,8 @@ public final class Namespace {
       case CLOSE -> sessions.close(operation.getClose(), now);
       case CLOSE_FILES -> sessions.close(operation.getCloseFiles(), now);
       case LOCK, CANCEL_LOCK, END_LOCKS -> locks.run(operation);
+      case TAKE_LOCK_RIGHT -> locks.take(operation.getTakeLockRight());
+      case RETURN_LOCK_RIGHT -> sessions.takeBack(operation.getReturnLockRight());
       case EXPORT_FILE -> exports.export(operation.getExportFile());
       case END_EXPORT -> exports.end(operation.getEndExport(), now);
       case SET_XATTR -> {
@@ -204,12 +206,7 @@ public final class Namespace {
       case CHANGE_CACHE -> caches.change(operation.getChangeCache(), newInode, now);
       case SALVAGE -> new SalvageCommand(inodes, names).run(operation.getSalvage(), now);
       case EVICT -> EvictCommand.run(inodes, operation.getEvict(), now);
-      case TAKE_LOCK_RIGHT,
-          RETURN_LOCK_RIGHT,
-          MAKE_ROOM,
-          LOST_BYTES,
-          UNREADABLE,
-          OPERATION_NOT_SET ->
+      case MAKE_ROOM, LOST_BYTES, UNREADABLE, OPERATION_NOT_SET ->
           FixedReplies.refusal(Errno.EINVAL, "unknown operation");
     };
   }
@@ -420,6 +417,7 @@ public final class Namespace {
     inodes.exports().addTo(print);
     inodes.delegations().addTo(print);
     inodes.quotas().addTo(print);
+    inodes.lockRights().addTo(print);
     return print.value();
   }
 

@@ -7,6 +7,7 @@ import io.regionfs.proto.Close;
 import io.regionfs.proto.CloseFiles;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.LockRight;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.OpenFiles;
 import io.regionfs.proto.Removal;
@@ -191,8 +192,32 @@ final class Sessions {
     return inode.isAtHome() && !written && !nodes.lapsedWrites().hasFile(inode.id);
   }
 
+  Reply takeBack(LockRight returned) {
+    returned.getHeldList().forEach(LockCommands::check);
+    LockRight right = inodes.lockRights().find(returned.getInode());
+    if (right != null
+        && right.getNode() == returned.getNode()
+        && right.getNumber() <= returned.getNumber()) {
+      endLockRight(
+          right.getInode(),
+          right.getNode(),
+          right.getNumber() == returned.getNumber() ? returned.getHeldList() : List.of());
+    }
+    return FixedReplies.DONE;
+  }
+
+  /** Locks need an open, and the node may have the file open only under a lease. */
+  private void endLockRight(long file, int node, List<FileLock> held) {
+    inodes.lockRights().remove(file);
+    if (!held.isEmpty()) {
+      begin(inodes.get(file), node, false);
+      locks.adopt(inodes.get(file), held);
+    }
+  }
+
   /** Ends all opens and locks of a node. Its write sessions become {@link LapsedWrites}. */
   void endAll(int node) {
+    inodes.lockRights().of(node).forEach(inodes.lockRights()::remove);
     List<Long> opened = nodes.forgetOpens(node);
     for (long id : opened) {
       Inode inode = inodes.find(id);
@@ -223,6 +248,11 @@ final class Sessions {
         kept.getLocksList().stream().collect(Collectors.groupingBy(FileLock::getInode));
     Map<Long, List<FileLock>> waits =
         kept.getWaitsList().stream().collect(Collectors.groupingBy(FileLock::getInode));
+    for (long id : inodes.lockRights().of(node)) {
+      if (id >= kept.getFirst() && id <= kept.getLast()) {
+        endLockRight(id, node, locked.getOrDefault(id, List.of()));
+      }
+    }
     Set<FileLock> held = new HashSet<>();
     for (long id :
         member.opens().filter(id -> id >= kept.getFirst() && id <= kept.getLast()).toList()) {
