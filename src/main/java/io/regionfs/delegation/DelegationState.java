@@ -253,9 +253,9 @@ final class DelegationState {
     long now = environment.nanos();
     long directory = names.directoryOf(footprint.get(0));
     long target = operation.hasRename() ? operation.getRename().getNewParent() : directory;
-    use.onApplied(directory, now);
+    use.onApplied(directory, directory == footprint.get(0), now);
     if (target != directory) {
-      use.onApplied(target, now);
+      use.onApplied(target, true, now);
     }
     if (names.isVital(directory) || names.isVital(target)) {
       vital.onUse(now);
@@ -379,7 +379,7 @@ final class DelegationState {
         !operation.hasLink()
             || reply.getAttributes().getLinks() > 1
             || reply.getAttributes().getReplicas() < 2;
-    safe &= !DistantFiles.isMadeOrWritten(operation, reply, node);
+    safe &= !DistantFiles.isMade(operation, reply, node);
     return new Step.Applied(
         DistantFiles.withoutRemovals(reply, node), journal.position(), safe, transfer);
   }

@@ -7,23 +7,15 @@ import io.regionfs.proto.Reply;
 
 /**
  * Files in delegated directories whose bytes are at another host. If this host is lost, the service
- * does not hear of its last commands, but the other host still has the bytes.
+ * does not hear of its last commands, but the other host still has the bytes. So the service then asks their homes for their sizes.
  */
 final class DistantFiles {
   private DistantFiles() {}
 
-  /**
-   * Whether the command makes such a file, or lets this node write it. The service must know this
-   * before the first write, because it then asks the file's home for the size. And the home must
-   * not have bytes of a file that the service never hears of.
-   */
-  static boolean isMadeOrWritten(Operation operation, Reply reply, int node) {
-    int home = reply.getAttributes().getHome();
-    return (operation.getOpen().getWrite() || operation.hasCreate())
-        && reply.getErrno() == 0
-        && home != 0
-        && home != node;
-  }
+/** Whether the command makes such a file. Its home must not have bytes of a file that the service never hears of. */
+static boolean isMade(Operation operation, Reply reply, int node) {
+int home = reply.getAttributes().getHome();
+return operation.hasCreate() && home != 0 && home != node; }
 
   /**
    * Removes from the reply which of these files are gone. Their homes may free the bytes only when

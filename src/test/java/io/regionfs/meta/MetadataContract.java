@@ -695,7 +695,8 @@ public abstract class MetadataContract {
     assertThat(told).as("nothing given, or by itself").isEmpty();
     for (int mode : new int[] {04755, 02711, 06777}) {
       a.metadata.setAttributes(x, new AttributeChange(mode, null, null, null, null, null));
-      assertThat(told.poll()).as("set-id").isEqualTo(x);
+      assertThat(told).as("set-id").containsOnly(x);
+ told.clear();
     }
     a.metadata.setAttributes(x, AttributeChange.of(AttributeChange.Kill.ALL));
     a.metadata.setXattr(x, capability, capability, 0);

@@ -157,7 +157,12 @@ public final class Delegations {
     return holder == null || holder.idle;
   }
 
-  /** The nodes that may have carried out commands which the service does not know yet. */
+  /** Whether the service may lack commands that have returned at the node. */
+boolean mayHaveLostCommands(int node) {
+Holder holder = holders.get(node);
+return holder != null && !holder.idle && !holder.sentByBackup; }
+
+/** The nodes that may have carried out commands which the service does not know yet. */
   public List<Integer> busy() {
     return holders.values().stream()
         .filter(holder -> holder.journal != 0 && !holder.idle)
@@ -246,8 +251,7 @@ public final class Delegations {
    * and its journal is closed. Otherwise they wait for its return.
    */
   void ended(int node) {
-    Holder holder = holders.get(node);
-    if (holder != null && (holder.idle || holder.sentByBackup)) {
+    if (holders.containsKey(node) && !mayHaveLostCommands(node)) {
       release(node);
     } else if (!holdsAny(node)) {
       allowances.end(node);
