@@ -9,6 +9,8 @@ import os
 import statistics
 import sys
 
+from rows import WORKLOADS
+
 out, rounds, election, target = sys.argv[1], int(sys.argv[2]), float(sys.argv[3]), sys.argv[4]
 figures = {}
 
@@ -317,6 +319,24 @@ def speed_ratio(ours, others, faster):
     return ours / max(others) if faster is max else min(others) / ours
 
 
+def workloads(shared):
+    """Peers may answer a plain append before they have sent it, so the one with O_SYNC counts in its place."""
+    ratios = []
+    for key, text in WORKLOADS.items():
+        values = {each: median_of(lambda r: loaded(f"programs/{each}.workloads.{r}")[key]) for each in (*shared, "tmpfs")}
+        of_tmpfs = speed_ratio(values["regionfs"], [values["tmpfs"]], min)
+        ratio = speed_ratio(values["regionfs"], [values[each] for each in shared[1:]], min)
+        target = {} if key == "append" or of_tmpfs >= 1 / 1.3 else {"at_least": 1.2}
+        figures[f"programs_{key}"] = {"ratio": ratio, **target, "of_tmpfs": of_tmpfs, **values}
+        table_row(f"{text.replace('`', '')}, s", values.values(), of_tmpfs, ratio, target.get("at_least"))
+        if ratio and key != "append":
+            ratios.append(ratio)
+    if ratios:
+        mean = statistics.geometric_mean(ratios)
+        figures["programs_mean"] = {"ratio": mean, "at_least": 2}
+        table_row("   geometric mean from g++ on", [None] * (len(shared) + 1), None, mean, 2)
+
+
 def programs():
     """Prints one row for each program, one column for each filesystem, and the ratios to tmpfs and to the best peer."""
     with open(path("programs/done")) as file:
@@ -338,6 +358,7 @@ def programs():
             ratio, target = of_tmpfs, 0.9
         figures[f"programs_{key}"] = {"ratio": ratio, "at_least": target, "of_tmpfs": of_tmpfs, **values}
         table_row(text, values.values(), of_tmpfs, ratio, target)
+    workloads(shared)
     for key, text in (("home", "at the home"), ("far", "on another host")):
         beside, alone = (
             median_of(lambda r: loaded(f"programs/regionfs.follow.{r}")[f"{key}_{figure}"]) for figure in ("beside", "alone"))

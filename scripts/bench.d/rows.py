@@ -23,6 +23,25 @@ SMALL_FILE_STEPS = {"create": "create", "stat": "first `stat`", "read": "open an
 PROGRAMS = {1: "1 program", 4: "4 programs"}
 BLOCKS = {"4k": "4 KiB", "1m": "1 MiB"}
 
+WORKLOADS = {
+    "compile": "`g++ -fsyntax-only` with remote headers",
+    "compile_again": "`g++`, second run",
+    "status": "`git status` of 1,400 remote files",
+    "status_again": "`git status`, second run",
+    "clone": "`git clone` into the mount",
+    "commit": "`git add` and `commit` of 1,400 local files",
+    "samples": "3,000 remote files of 64 KiB in random order",
+    "samples_again": "the same files, 3 s later",
+    "pack": "`tar -c` of a remote tree",
+    "remove": "`rm -r` of a remote tree",
+    "unpack": "`tar -x` into another host's directories",
+    "sort": "`sort` of 30 MB, with temporary files",
+    "append": "append 20,000 lines to a remote log",
+    "append_sync": "append 5,000 lines with `O_SYNC`",
+    "flock": "open, `flock` and close a remote file 2,000 times",
+    "transactions": "SQLite, 300 commits to a local database",
+    "watched": "write and rename 1,000 files beside another host's `ls`"}
+
 SECTIONS = (
     Section("programs", "Programs on another host's files", {
         "programs_sed": "`sed` on 100 MB, s",
@@ -37,6 +56,8 @@ SECTIONS = (
         "programs_numpy": "`import numpy`, s",
         "programs_numpy_again": "`import numpy`, second run, s",
         "programs_shared_creates": "2 hosts create files in one directory, per s",
+        **{f"programs_{name}": f"{label}, s" for name, label in WORKLOADS.items()},
+        "programs_mean": "the rows from `g++` on, geometric mean of the speeds to the fastest peer",
         "programs_tail_home": "appends on the home beside `tail -f`, rate to without it",
         "programs_tail_far": "appends from another host beside `tail -f`, rate to without it"}),
     Section("peers", "Small files and raw transfers", {
@@ -156,4 +177,5 @@ TARGET_IS_TMPFS = {"programs_gawk_again", "programs_mapping_again"}
 
 # The README's rows. It also shows those in which a peer is ahead by most.
 HEADLINES = (
+    "programs_mean",
     "sealed_8_hosts", "origin_first_epoch", "home_read_4k", "sequential_read", "programs_sqlite", "programs_grep", "tree_untar")
