@@ -100,11 +100,11 @@ final class DirectoryUse {
   }
 
   /**
- * This node has applied a change in the directory.
- *
- * @param itself if not, only a file has changed, and others could cache the directory
- */
-void onApplied(long inode, boolean itself, long now) {
+   * This node has applied a change in the directory.
+   *
+   * @param itself if not, only a file has changed, and others could cache the directory
+   */
+  void onApplied(long inode, boolean itself, long now) {
     Directory directory = changed(inode, now);
     directory.credit = Math.min(MOST_CREDIT, directory.credit + (itself ? 1 : 0));
     if (directory.applied >= 0 && ++directory.applied == WORTHWHILE) {

@@ -7,15 +7,20 @@ import io.regionfs.proto.Reply;
 
 /**
  * Files in delegated directories whose bytes are at another host. If this host is lost, the service
- * does not hear of its last commands, but the other host still has the bytes. So the service then asks their homes for their sizes.
+ * does not hear of its last commands, but the other host still has the bytes. So the service then
+ * asks their homes for their sizes.
  */
 final class DistantFiles {
   private DistantFiles() {}
 
-/** Whether the command makes such a file. Its home must not have bytes of a file that the service never hears of. */
-static boolean isMade(Operation operation, Reply reply, int node) {
-int home = reply.getAttributes().getHome();
-return operation.hasCreate() && home != 0 && home != node; }
+  /**
+   * Whether the command makes such a file. Its home must not have bytes of a file that the service
+   * never hears of.
+   */
+  static boolean isMade(Operation operation, Reply reply, int node) {
+    int home = reply.getAttributes().getHome();
+    return operation.hasCreate() && home != 0 && home != node;
+  }
 
   /**
    * Removes from the reply which of these files are gone. Their homes may free the bytes only when

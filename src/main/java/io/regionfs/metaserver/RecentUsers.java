@@ -1,6 +1,5 @@
 package io.regionfs.metaserver;
 
-
 /**
  * Which nodes have used inodes lately, as far as they asked this leader. Inodes share places, so a
  * node may get one that another one uses, and has to return it.

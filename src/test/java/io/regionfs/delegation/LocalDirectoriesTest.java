@@ -212,18 +212,19 @@ class LocalDirectoriesTest extends DelegationScript {
         .contains(x.value());
   }
 
-@Test
-void theHomeIsAskedForTheSizeOfWhatALostHostWrote() {
-InodeId x = file(a, directory, "x");
-acquire(b, directory);
-Runnable heal = cluster.network.drop(call -> call.request().getOperation().hasDelegated());
-cluster.join(cluster.inBackground(() -> b.metadata().open(x, true)));
-resize(a, x, 48);
-b.kill();
-heal.run();
-a.metadata().release(b.id());
+  @Test
+  void theHomeIsAskedForTheSizeOfWhatALostHostWrote() {
+    InodeId x = file(a, directory, "x");
+    acquire(b, directory);
+    Runnable heal = cluster.network.drop(call -> call.request().getOperation().hasDelegated());
+    cluster.join(cluster.inBackground(() -> b.metadata().open(x, true)));
+    resize(a, x, 48);
+    b.kill();
+    heal.run();
+    a.metadata().release(b.id());
 
-assertThat(a.files().attributes(x).size()).isEqualTo(48); }
+    assertThat(a.files().attributes(x).size()).isEqualTo(48);
+  }
 
   /** Otherwise its home would have bytes of a file that the service never hears of. */
   @Test

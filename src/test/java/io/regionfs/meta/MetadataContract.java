@@ -679,8 +679,11 @@ public abstract class MetadataContract {
           public void forget(InodeId inode) {}
 
           @Override
-          public void recalled(InodeId inode) { if (!inode.equals(top)) { // which the other node may acquire
- told.add(inode); } }
+          public void recalled(InodeId inode) {
+            if (!inode.equals(top)) { // which the other node may acquire
+              told.add(inode);
+            }
+          }
 
           @Override
           public void forgetAll() {}
@@ -696,7 +699,7 @@ public abstract class MetadataContract {
     for (int mode : new int[] {04755, 02711, 06777}) {
       a.metadata.setAttributes(x, new AttributeChange(mode, null, null, null, null, null));
       assertThat(told).as("set-id").containsOnly(x);
- told.clear();
+      told.clear();
     }
     a.metadata.setAttributes(x, AttributeChange.of(AttributeChange.Kill.ALL));
     a.metadata.setXattr(x, capability, capability, 0);

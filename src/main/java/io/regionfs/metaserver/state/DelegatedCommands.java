@@ -195,7 +195,8 @@ final class DelegatedCommands {
       inodes.quotas().hosts().end(batch.getNode());
     }
     if (batch.getAllReturned()) {
-      unsettleDistantFiles(batch.getNode()); delegations.release(batch.getNode());
+      unsettleDistantFiles(batch.getNode());
+      delegations.release(batch.getNode());
       return;
     }
     returnInodes(batch);
@@ -210,13 +211,20 @@ final class DelegatedCommands {
   }
 
   /** The node may have written files of other homes, and the opens are lost with its journal. */
-private void unsettleDistantFiles(int node) {
-if (!delegations.mayHaveLostCommands(node)) { return; }
-for (long id : delegations.of(node).filter(delegations::isHeldSingly).toArray()) {
-Inode file = inodes.get(id);
-if (file.home() != 0 && file.home() != node && !Seals.isSealed(file)) { inodes.touch(file); file.setAtHome(true); } } }
+  private void unsettleDistantFiles(int node) {
+    if (!delegations.mayHaveLostCommands(node)) {
+      return;
+    }
+    for (long id : delegations.of(node).filter(delegations::isHeldSingly).toArray()) {
+      Inode file = inodes.get(id);
+      if (file.home() != 0 && file.home() != node && !Seals.isSealed(file)) {
+        inodes.touch(file);
+        file.setAtHome(true);
+      }
+    }
+  }
 
-/** The highest delegated directory above an inode. */
+  /** The highest delegated directory above an inode. */
   private Directory topOf(long inode) {
     long found = inodes.find(inode) instanceof Directory ? inode : directoryOf(inode);
     Directory top = inodes.directory(found);

@@ -158,11 +158,12 @@ public final class Delegations {
   }
 
   /** Whether the service may lack commands that have returned at the node. */
-boolean mayHaveLostCommands(int node) {
-Holder holder = holders.get(node);
-return holder != null && !holder.idle && !holder.sentByBackup; }
+  boolean mayHaveLostCommands(int node) {
+    Holder holder = holders.get(node);
+    return holder != null && !holder.idle && !holder.sentByBackup;
+  }
 
-/** The nodes that may have carried out commands which the service does not know yet. */
+  /** The nodes that may have carried out commands which the service does not know yet. */
   public List<Integer> busy() {
     return holders.values().stream()
         .filter(holder -> holder.journal != 0 && !holder.idle)
