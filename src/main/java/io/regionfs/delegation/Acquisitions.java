@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * none   → asking  a command lacks an inode, and {@link DirectoryUse} says that it is time
  * asking → none    the records have arrived, or the service keeps the inodes
  * asking → none    the journal's epoch has ended meanwhile: the inodes are returned unused
- * asking → none    a call has failed; what the node may have got is returned when it is recalled
+ * asking → none    a call has failed; inodes are returned unused, at the latest when recalled
  * </pre>
  */
 final class Acquisitions {
@@ -149,7 +149,7 @@ final class Acquisitions {
   }
 
   /** Throws the failure if the command that waits would fail in the same way. */
-  void onFailure(RuntimeException failure) {
+  void onFailure(RuntimeException failure, List<Long> got) { journal.returnUnused(got);
     long directory = end().getDirectory();
     LOG.debug("Directory {} was not acquired: {}", directory, failure.getMessage());
     if (!(failure instanceof FsException refusal)) {

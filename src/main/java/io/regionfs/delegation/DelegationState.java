@@ -290,7 +290,7 @@ final class DelegationState {
     if (!others.isEmpty()) {
       return beginReturn(others);
     }
-    Step step = acquisitions.stepBeforeService(caller);
+    Step step = footprint.isEmpty() ? Step.NONE : acquisitions.stepBeforeService(caller);
     return kept.isEmpty() || step instanceof Step.Wait ? step : frozen.freeze(kept);
   }
 

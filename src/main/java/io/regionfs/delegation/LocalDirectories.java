@@ -1,5 +1,6 @@
 package io.regionfs.delegation;
 
+import java.util.ArrayList;
 import io.regionfs.delegation.JournalState.Position;
 import io.regionfs.meta.AllowanceService.Allowance;
 import io.regionfs.meta.DelegatedDirectories;
@@ -255,17 +256,16 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
 
   private void acquire(AcquireInodes request) {
     long start = environment.nanos();
-    Acquired answer;
-    DelegatedPart part;
-    try {
-      answer = service.send(Operation.newBuilder().setAcquireInodes(request)).getAcquired();
-      part = recordsOf(answer.getInodesList());
-    } catch (RuntimeException e) {
-      events.run(state -> state.acquisitions.onFailure(e));
-      return;
-    }
-    events.run(state -> state.onAcquired(request, answer, part, environment.nanos() - start));
-  }
+    List<Long> got = new ArrayList<>();
+Acquired answer; DelegatedPart part;
+try {
+answer = service.send(Operation.newBuilder().setAcquireInodes(request)).getAcquired();
+got.addAll(answer.getInodesList());
+part = recordsOf(got);
+} catch (RuntimeException e) {
+events.run(state -> state.acquisitions.onFailure(e, got));
+return; }
+events.run(state -> state.onAcquired(request, answer, part, environment.nanos() - start)); }
 
   private DelegatedPart recordsOf(List<Long> inodes) {
     DelegatedPart.Builder all = DelegatedPart.newBuilder();

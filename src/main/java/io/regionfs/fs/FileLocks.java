@@ -222,7 +222,9 @@ final class FileLocks {
         open.requireUsable();
       }
       try {
-        if (!metadata.lockHere(inode, message(request), wait)) {
+        // Beside a lost lock, this one would never be released. The service ends it with the open.
+long oldest = table.of(inode).lostLeases();
+if ((oldest >= 0 && oldest != lostLeases) || !metadata.lockHere(inode, message(request), wait)) {
           open.register();
           metadata.lock(
               inode, message(request), wait, table.meets(holder, request.first(), request.last()));

@@ -385,7 +385,9 @@ final class LeaderState {
       return CompletableFuture.completedFuture(acquisitions.refusal(asked));
     }
     AcquireInodes.Builder chosen = asked.toBuilder().clearInodes().addAllInodes(inodes);
-    return propose(request, Operation.newBuilder().setAcquireInodes(chosen).build());
+    Operation operation = Operation.newBuilder().setAcquireInodes(chosen).build();
+List<Long> rights = replica.read(names -> names.inodes().lockRights().keysAmong(asked.getInodesList().stream().filter(inodes::contains)));
+return delegations.recall(rights).thenCompose(returned -> propose(request, operation));
   }
 
   private static boolean waitsForReturn(Reply reply) {

@@ -1,5 +1,6 @@
 package io.regionfs.delegation;
 
+import io.regionfs.model.AttributeChange;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -163,8 +164,19 @@ class LocalWorkTest extends DelegationScript {
     assertThat(names(add(), directory)).isEmpty();
   }
 
-  @Test
-  void aRefusedCommandDoesNotBlockTheJournal() {
+  
+@Test
+void anotherHostsFileIsChangedWithoutTheService() {
+NodeHost other = add();
+InodeId log = new Files(worker.files()).make(directory, "log", "text");
+acquire(other, directory);
+Runnable heal = cutService();
+cluster.join(cluster.runInBackground(() -> other.files().setAttributes(log, new AttributeChange(0600, null, null, 2L, null, null))));
+heal.run();
+
+assertThat(new Files(worker.files()).content(log)).isEqualTo("te"); }
+
+@Test void aRefusedCommandDoesNotBlockTheJournal() {
     assertThatThrownBy(() -> setAttribute(directory, "user.large", "x".repeat(2 << 20)))
         .hasMessageContaining("E2BIG");
     cluster.join(cluster.runInBackground(worker.metadata()::sync));

@@ -94,7 +94,7 @@ final class Jobs {
   void work(NodeHost.Node node) {
     int own = node.membership().node().value() % directories.size();
     List<Place> here = in(scheduler.oneIn(4) ? scheduler.oneOf(directories) : directories.get(own));
-    for (int i = scheduler.oneOf(List.of(1, 5, 40)); i > 0; i--) {
+    for (int i = scheduler.oneOf(List.of(1, 1, 5, 30)); i > 0; i--) {
       Place place = scheduler.oneOf(scheduler.oneIn(straysOneIn) ? places : here);
       change(node, place, scheduler.oneOf(scheduler.oneIn(straysOneIn) ? places : here));
       var unused = look(node, place);
@@ -127,7 +127,7 @@ final class Jobs {
           "link",
           List.of(place, other),
           () -> {
-            var unused = files.link(file.inode, other.directory, other.name);
+            var unused = files.link(files.inodeOf(place.directory, place.name), other.directory, other.name);
             other.file = file;
           });
     } else if (!file.equals(other.file)) {

@@ -89,7 +89,7 @@ final class Programs implements Faults.Losses {
           () -> {
             jobs.work(node);
             faults.rest(
-                node.process(), scheduler.someNanos(Duration.ofMillis(100), Duration.ofSeconds(5)));
+                node.process(), scheduler.someNanos(Duration.ofMillis(300), Duration.ofSeconds(2L * features.nodes())));
           });
     }
     repeat(node, () -> jobs.watch(node, faults));

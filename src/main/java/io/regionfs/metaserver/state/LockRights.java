@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import java.util.stream.Stream;
 import io.regionfs.proto.LockRight;
 import io.regionfs.proto.Operation;
 import java.util.Collection;
@@ -38,7 +39,10 @@ public final class LockRights {
     return right == null ? 0 : right.getNode();
   }
 
-  void add(LockRight right) {
+  /** The keys of those files whose right a node has. */
+public List<Long> keysAmong(Stream<Long> files) { return files.filter(byInode::containsKey).map(LockRights::key).toList(); }
+
+void add(LockRight right) {
     byInode.put(right.getInode(), right);
   }
 

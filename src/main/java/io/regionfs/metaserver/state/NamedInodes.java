@@ -34,10 +34,8 @@ public final class NamedInodes {
       case CANCEL_LOCK -> List.of(operation.getCancelLock().getInode());
       case END_LOCKS -> List.of(operation.getEndLocks().getInode());
       case TAKE_LOCK_RIGHT -> List.of(operation.getTakeLockRight().getInode());
-      case RETURN_LOCK_RIGHT ->
-          operation.getReturnLockRight().getHeldCount() == 0
-              ? List.of()
-              : List.of(operation.getReturnLockRight().getInode());
+      case RETURN_LOCK_RIGHT -> List.of(); // a file with such a right is not delegated
+
       case EXPORT_FILE -> List.of(operation.getExportFile().getInode());
       case END_EXPORT -> List.of(operation.getEndExport());
       case CHANGE_LAYOUT -> List.of(operation.getChangeLayout().getInode());
