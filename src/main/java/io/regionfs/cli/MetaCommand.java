@@ -125,7 +125,7 @@ final class MetaCommand implements Callable<Integer> {
       names = "--no-fsync",
       description =
           "Do not fsync the Raft log. A power failure can then lose committed changes, or let"
-              + " a replica vote twice. For tests only.")
+              + " a replica vote twice. For tests and temporary clusters.")
   private boolean withoutFsync;
 
   @Option(

@@ -56,16 +56,12 @@ final class HostProcesses {
     return mountPoint;
   }
 
-  boolean hasReplica() {
-    return Files.isDirectory(work.replica());
-  }
-
   boolean nodeRuns() {
     return processOf(work.node()).isPresent();
   }
 
-  boolean allRun() {
-    return nodeRuns() && (!hasReplica() || processOf(work.replica()).isPresent());
+  boolean allRun() throws IOException {
+    return nodeRuns() && (!work.hasReplica() || processOf(work.replica()).isPresent());
   }
 
   /** The lock file of a state directory names its last process, whose number may be reused. */
@@ -82,12 +78,13 @@ final class HostProcesses {
   }
 
   /** Starts the host's replica, if it has one that does not run. */
-  void startReplica(ClusterPlan plan) {
+  void startReplica(ClusterPlan plan) throws IOException {
     for (int i = 0; i < plan.replicas().size(); i++) {
       // A replica that has lost its state has lost its votes, and must not return.
       if (plan.replicas().get(i).host().equals(host)
-          && (plan.provisional() || hasReplica())
+          && (plan.provisional() || work.hasReplica())
           && processOf(work.replica()).isEmpty()) {
+        work.noteBoot();
         commands.start(replicaCommand(plan, i), Directories.makePrivate(work.replica()), inJob);
       }
     }
@@ -108,7 +105,7 @@ final class HostProcesses {
             .mapToObj(i -> (i + 1) + "=" + plan.replicas().get(i).listen())
             .collect(Collectors.joining(","));
     List<String> words =
-        new ArrayList<>(List.of("meta", "--id=" + (index + 1), "--peers=" + peers));
+        new ArrayList<>(List.of("meta", "--id=" + (index + 1), "--peers=" + peers, "--no-fsync"));
     words.addAll(commonOptions(plan, plan.replicas().get(index).listen(), work.replica()));
     return words;
   }

@@ -106,10 +106,7 @@ final class HostShare {
       }
     }
     return new AgentCall.Found(
-        plan,
-        processes.hasReplica(),
-        processes.allRun(),
-        MountTable.now().isRegionFs(mountPoint()));
+        plan, work.hasReplica(), processes.allRun(), MountTable.now().isRegionFs(mountPoint()));
   }
 
   AgentCall.Examined examine() throws IOException {

@@ -3,6 +3,7 @@ package io.regionfs.cli.up.agent;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.Processes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +14,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,6 +29,7 @@ import java.util.UUID;
  * input.json     the {@link StagedInput}
  * secret
  * node, replica  state directories
+ * boot           the id of the boot in which the replica was started
  * lock           held by the agent that is at work
  * guard-PID      an agent that stays as a step of a Slurm job
  * program-SIZE   RegionFS, if it was brought along
@@ -40,6 +43,8 @@ public record WorkDirectory(Path path) {
 
   private static final String PLAN = "cluster.json";
   private static final String INPUT = "input.json";
+  private static final String BOOT = "boot";
+  private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
   private static final int OTHERS = 0077;
   private static final int TYPE = 0170000;
   private static final int DIRECTORY = 0040000;
@@ -161,6 +166,25 @@ public record WorkDirectory(Path path) {
     return path.resolve("replica");
   }
 
+  /** To be called before the replica starts. */
+  void noteBoot() throws IOException {
+    DurableFiles.replace(path.resolve(BOOT), bootId(), true);
+  }
+
+  /**
+   * Whether a replica's complete state is here. The replica does not sync its log and its votes, so
+   * a reboot may have taken some.
+   */
+  boolean hasReplica() throws IOException {
+    Path boot = path.resolve(BOOT); // a replica of 0.3.0 has none, and syncs
+    return Files.isDirectory(replica())
+        && (!Files.exists(boot) || Arrays.equals(Files.readAllBytes(boot), bootId()));
+  }
+
+  private static byte[] bootId() throws IOException {
+    return Files.isReadable(BOOT_ID) ? Files.readAllBytes(BOOT_ID) : new byte[0];
+  }
+
   Path lock() {
     return path.resolve("lock");
   }
@@ -178,7 +202,7 @@ public record WorkDirectory(Path path) {
 
   /** Deletes the cluster's state. The plan goes last, so that an interrupted removal is found. */
   void clear() throws IOException {
-    for (Path entry : entries("{secret,node,replica,guard-*," + INPUT + "}")) {
+    for (Path entry : entries("{secret,node,replica,guard-*," + BOOT + "," + INPUT + "}")) {
       delete(entry);
     }
     Files.deleteIfExists(path.resolve(PLAN));
