@@ -1,0 +1,115 @@
+package io.regionfs.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** {@code scripts/regionfs} in a made-up package, whose Java prints its command line. */
+class LauncherTest {
+  private static final String JAR = "lib/regionfs-1-all.jar";
+  private static final String CACHE = "lib/regionfs-1-all.aot";
+  private static final String KEY = CACHE + ".key";
+  private static final String C1 = "-XX:TieredStopAtLevel=1";
+  private static final String C2 = "-XX:TieredStopAtLevel=4";
+
+  @TempDir private Path top = Path.of("");
+
+  private void write(String name, String text) throws IOException {
+    Path file = top.resolve(name);
+    Files.createDirectories(file.getParent());
+    Files.writeString(file, text);
+    Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwx------"));
+    Files.setLastModifiedTime(file, FileTime.fromMillis(7000));
+  }
+
+  private void makeJava(String home, int version) throws IOException {
+    write(home + "/bin/java", "#!/bin/sh\necho \"$0 $*\"\n");
+    write(home + "/release", "JAVA_VERSION=\"" + version + ".0.1\"\n");
+    write(home + "/lib/modules", "modules");
+    write(home + "/lib/server/libjvm.so", "vm");
+  }
+
+  private String launch(String command, Object... variables) throws Exception {
+    Object[] launcher = Shell.words(command.split(" "), top.resolve("scripts/regionfs"));
+    Object[] env = Shell.words(variables, "env", "JAVA_HOME=", "REGIONFS_JAVA_OPTS=");
+    Shell.Result result = new Shell(Map.of()).run(Shell.words(launcher, env)).succeeded();
+    assertThat(result.err()).isEmpty();
+    return result.out();
+  }
+
+  @BeforeEach
+  void install() throws IOException {
+    write("scripts/regionfs", Files.readString(Shell.REGIONFS));
+    makeJava("lib/runtime", 25);
+    write(JAR, "jar");
+    write(CACHE, "cache");
+    write(KEY, "profiles 7:3:5:7:2\n");
+  }
+
+  @Test
+  void onlyDaemonsWithProfilesGetC2() throws Exception {
+    assertThat(launch("mount -f")).contains("lib/runtime/bin/java ", CACHE, C2);
+    assertThat(launch("meta --in-background")).contains(CACHE, C2);
+    assertThat(launch("mount /mnt")).contains(CACHE, C1);
+    write(KEY, "classes 7:3:5:7:2\n");
+    assertThat(launch("mount -f")).contains(CACHE, C1);
+  }
+
+  @Test
+  void commandsPreferTheArchiveOfTheInstallation() throws Exception {
+    Files.createFile(top.resolve("lib/regionfs-1-all.jsa"));
+    assertThat(launch("status")).contains("-all.jsa").doesNotContain(CACHE);
+    assertThat(launch("mount -f")).contains(CACHE).doesNotContain("-all.jsa");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {JAR, CACHE, KEY, "lib/runtime/lib/modules"})
+  void theCacheIsIgnoredAfterAChangeOf(String file) throws Exception {
+    write(file, "something else\n");
+    assertThat(launch("mount -f")).contains(C1).doesNotContain(CACHE);
+  }
+
+  @Test
+  void theCacheIsIgnoredForANewJarOfTheSameSize() throws Exception {
+    Files.setLastModifiedTime(top.resolve(JAR), FileTime.fromMillis(8000));
+    assertThat(launch("mount -f")).contains(C1).doesNotContain(CACHE);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {CACHE, KEY})
+  void itStartsWithout(String file) throws Exception {
+    Files.delete(top.resolve(file));
+    assertThat(launch("mount -f")).contains(C1).doesNotContain(CACHE);
+  }
+
+  @Test
+  void javaHomeHasPrecedenceUnlessItIsTooOld() throws Exception {
+    String home = "JAVA_HOME=" + top.resolve("other");
+    makeJava("other", 17);
+    assertThat(launch("mount -f", home))
+        .contains("other/bin/java ", C1)
+        .doesNotContain(CACHE, "aot*");
+    makeJava("other", 11);
+    assertThat(launch("mount -f", home)).contains("lib/runtime/bin/java ", C2);
+  }
+
+  @Test
+  void theCallersOptionsHavePrecedence() throws Exception {
+    assertThat(launch("mount -f", "REGIONFS_JAVA_OPTS=" + C1)).containsSubsequence(CACHE, C2, C1);
+    for (String given :
+        List.of("REGIONFS_JAVA_OPTS=-Xshare:off", "JAVA_TOOL_OPTIONS=-XX:SharedArchiveFile=a")) {
+      assertThat(launch("mount -f", given)).contains(C1).doesNotContain(CACHE);
+    }
+  }
+}
