@@ -7,6 +7,7 @@ import io.regionfs.daemon.state.LongWork;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.ServiceNotification;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -55,6 +56,7 @@ final class DaemonRunner {
   static int run(Start start, boolean inBackground, Path stateDirectory)
       throws InterruptedException {
     Logging.to(inBackground ? stateDirectory.resolve(BackgroundProcess.LOG_FILE) : null);
+    loadRuntimeLibraries();
     DaemonRunner daemon = new DaemonRunner(stateDirectory);
     Thread starter = Thread.currentThread();
     Runtime.getRuntime().addShutdownHook(new Thread(() -> daemon.endOnSignal(starter), "end"));
@@ -70,6 +72,16 @@ final class DaemonRunner {
       daemon.close();
     }
     return daemon.exitCode();
+  }
+
+  /**
+   * An upgrade may replace the package's runtime by another major version, or remove it. Only the
+   * native libraries for management would be loaded that late.
+   */
+  private static void loadRuntimeLibraries() {
+    if (Path.of(System.getProperty("java.home")).endsWith("lib/runtime")) {
+      var unused = ManagementFactory.getGarbageCollectorMXBeans();
+    }
   }
 
   private ServingProcess start(Start start, boolean inBackground, Path stateDirectory) {

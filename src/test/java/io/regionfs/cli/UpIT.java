@@ -187,6 +187,7 @@ class UpIT {
 
   /**
    * The user's program lies where only the host login sees it. On gpu01, a stranger has that path.
+   * Its runtime does not run on gpu02.
    */
   @Test
   void aUserBringsTheProgramAlongAndAllEndsWhenRunIsKilled() throws Exception {
@@ -194,15 +195,28 @@ class UpIT {
       String run =
           """
           mkdir -p /tmp/own/scripts /tmp/own/lib; cp "$(command -v regionfs)" /tmp/own/scripts; cp '%s' /tmp/own/lib
-          chmod -R a+rX /tmp/own; chown 1234 .
+          (cd /tmp/own/lib; touch -d @1234567 *.jar; echo cached >"$(basename *.jar .jar).aot"; mkdir -p runtime/bin
+            printf '#!/bin/sh\\n[ $(uname -n) = gpu01 ]\\n' >runtime/bin/java)
+          cat >look <<'END'
+          grep -ao -e --no-fsync /proc/$(cat /tmp/regionfs-up-*/replica/lock)/cmdline
+          cd /tmp/regionfs-up-*/program-*/lib; echo $(uname -n) $(stat -c %%Y *.jar; cat *.aot; ls runtime/bin) end
+          END
+          chmod -R a+rX /tmp/own look; chown 1234 .
           tar -C /tmp -c own | ssh gpu01 'cd /tmp; tar -x; echo exit 9 >own/scripts/regionfs; chown -R 4321 own'
           HOME=/run/home setpriv --reuid 1234 --regid 1234 --clear-groups /tmp/own/scripts/regionfs run /mnt/r --hosts gpu01,gpu02 \\
-            --memory 1%% -- sh -c 'ssh gpu01 "test -s /tmp/regionfs-up-*/node/regionfs.log && id -un >/mnt/r/who" && ssh gpu02 cat /mnt/r/who && touch ready && tail -f /dev/null' \\
+            --memory 1%% -- sh -c 'ssh gpu01 "test -s /tmp/regionfs-up-*/node/regionfs.log && id -un >/mnt/r/who" && ssh gpu02 cat /mnt/r/who &&
+              ssh gpu01 sh <look && ssh gpu02 sh <look && touch ready && tail -f /dev/null' \\
             >log 2>&1 &
           while [ ! -e ready ] && kill -0 $!; do sleep 0.1; done
           kill -KILL $!; cat log"""
               .formatted(Shell.jar());
-      assertThat(hosts.on("login", run).out()).contains("is up on 2 hosts", "guest\n");
+      assertThat(hosts.on("login", run).out())
+          .contains(
+              "is up on 2 hosts",
+              "guest\n",
+              "--no-fsync",
+              "gpu01 1234567 cached java end",
+              "gpu02 1234567 end");
       hosts.awaitNoTraces();
     }
   }

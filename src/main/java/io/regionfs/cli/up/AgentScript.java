@@ -11,7 +11,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The shell script that starts an agent, and the files of this program, which the script asks for
@@ -32,13 +34,15 @@ final class AgentScript {
         .append(variable("jar", jar.getFileName()))
         .append(variable("jar_bytes", Files.size(jar)));
     common.append(variable("machine", System.getProperty("os.arch").replace("amd64", "x86_64")));
-    common.append("receive_all() {\n");
+    common.append(variable("jar_time", Files.getLastModifiedTime(jar).to(TimeUnit.SECONDS)));
+    common.append("receive_program() {\n");
     offer(launcher, "scripts/regionfs");
     offer(jar, "lib/" + jar.getFileName());
-    for (String library : List.of("native/libdisni.so", "native/librocksdbjni.so")) {
-      if (Files.exists(jar.resolveSibling(library))) {
-        offer(jar.resolveSibling(library), "lib/" + library);
-      }
+    common.append("}\nreceive_machine_code() {\n:\n");
+    offerBeside(jar, "native/libdisni.so", "native/librocksdbjni.so");
+    if (Files.isDirectory(jar.resolveSibling("runtime"))) {
+      String cache = jar.getFileName().toString().replaceFirst("\\.jar$", ".aot");
+      offerBeside(jar, "runtime", cache, cache + ".key");
     }
     common.append("}\n");
     common.append(resource("start-agent.sh"));
@@ -69,6 +73,22 @@ final class AgentScript {
       throw new CommandException("this command needs its launcher: run 'regionfs', not 'java'");
     }
     return Path.of(launcher);
+  }
+
+  /** Offers those of the files and trees that exist. A runtime's only links repeat its licenses. */
+  private void offerBeside(Path jar, String... names) throws IOException {
+    for (String name : names) {
+      Path top = jar.resolveSibling(name);
+      if (Files.exists(top)) {
+        Path real = top.toRealPath();
+        try (Stream<Path> tree =
+            Files.find(real, Integer.MAX_VALUE, (path, attributes) -> attributes.isRegularFile())) {
+          for (Path file : tree.toList()) {
+            offer(file, Path.of("lib", name).resolve(real.relativize(file)).toString());
+          }
+        }
+      }
+    }
   }
 
   private void offer(Path file, String target) throws IOException {

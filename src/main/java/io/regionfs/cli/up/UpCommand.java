@@ -24,8 +24,9 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Mount a new filesystem on several hosts, by ssh or srun.",
-      "%nReturns when all hosts see each other's files. The hosts need FUSE and Java 17; RegionFS is"
-          + " brought along if it is missing. If a host fails, nothing is left on any. Run it"
+      "%nReturns when all hosts see each other's files. The hosts need FUSE. RegionFS is"
+          + " brought along if it is missing, with its package's Java runtime; without one, the"
+          + " hosts need Java 17. If a host fails, nothing is left on any. Run it"
           + " again to add hosts, or to restart one. In a Slurm job the filesystem ends with the job.%n"
     },
     footer = {

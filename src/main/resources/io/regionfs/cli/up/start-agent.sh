@@ -1,6 +1,6 @@
 # Finds this build of RegionFS on a host, or receives it, and becomes the agent. 'sh' reads this text from its stdin, which
 # afterwards carries the agent's calls. So all work is in 'main', which is called by the last line.
-# AgentScript puts the variables in front, and 'receive_all', which calls 'receive' for each file of the program.
+# AgentScript puts the variables in front, and 'receive_program' and 'receive_machine_code', which call 'receive' for each file.
 # shellcheck shell=sh disable=SC2154
 
 fail() {
@@ -23,6 +23,7 @@ is_trusted() { case $(stat -c %u -- "$1") in 0 | "$(id -u)") ;; *) return 1 ;; e
 
 # receive NUMBER BYTES PATH. Each file is asked for by itself, because 'head' may read more than it prints.
 receive() {
+  [ -d "$new/${3%/*}" ] || mkdir -p -- "$new/${3%/*}"
   printf 'regionfs-agent {"wantsFile":%s}\n' "$1"
   if ! head -c "$2" >"$new/$3" || ! has_size "$new/$3" "$2"; then
     fail "cannot copy the program to $work: make room there, or give --state-dir"
@@ -36,11 +37,14 @@ bring() {
   new=$program.$$
   trap 'rm -rf -- "$new"; rmdir -- "$work" 2>/dev/null' EXIT
   trap 'exit 1' HUP PIPE TERM
-  mkdir -p -- "$new/scripts" "$new/lib/native"
-  receive_all
-  [ "$(uname -m)" = "$machine" ] || rm -r -- "$new/lib/native"
-  chmod 700 -- "$new/scripts/regionfs"
+  receive_program
+  [ "$(uname -m)" != "$machine" ] || receive_machine_code
+  touch -d "@$jar_time" -- "$new/lib/$jar" # the AOT cache is bound to it
+  chmod -R 700 -- "$new"
   [ -x "$new/scripts/regionfs" ] || fail "programs cannot run from $base (noexec): install RegionFS, or give --state-dir"
+  # The runtime may need a newer C library than this host has. The launcher then looks for the host's Java.
+  "$new/lib/runtime/bin/java" -XX:-UsePerfData -version >/dev/null 2>&1 </dev/null ||
+    rm -rf -- "$new/lib/runtime" "$new"/lib/*.aot*
   "$new/scripts/regionfs" --version >/dev/null </dev/null || exit 1 # it says what Java it needs
   mv -T -- "$new" "$program" || exit 1
   trap - EXIT HUP PIPE TERM
