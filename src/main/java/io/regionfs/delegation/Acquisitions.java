@@ -149,7 +149,8 @@ final class Acquisitions {
   }
 
   /** Throws the failure if the command that waits would fail in the same way. */
-  void onFailure(RuntimeException failure, List<Long> got) { journal.returnUnused(got);
+  void onFailure(RuntimeException failure, List<Long> got) {
+    journal.returnUnused(got);
     long directory = end().getDirectory();
     LOG.debug("Directory {} was not acquired: {}", directory, failure.getMessage());
     if (!(failure instanceof FsException refusal)) {

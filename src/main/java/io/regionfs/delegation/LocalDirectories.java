@@ -1,11 +1,11 @@
 package io.regionfs.delegation;
 
-import java.util.ArrayList;
 import io.regionfs.delegation.JournalState.Position;
 import io.regionfs.meta.AllowanceService.Allowance;
 import io.regionfs.meta.DelegatedDirectories;
 import io.regionfs.meta.DelegatedQuotas;
 import io.regionfs.meta.JournalBackups;
+import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.HeapNeeds;
 import io.regionfs.metaserver.state.QuotaScope;
 import io.regionfs.model.Errno;
@@ -26,11 +26,11 @@ import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SnapshotInode;
-import io.regionfs.rpc.Refusal;
 import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
@@ -154,7 +154,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       try {
         awaitCommit(forward.position(), caller);
       } catch (RuntimeException e) {
-        onForwarded(forward.command(), Refusal.of(Errno.EAGAIN, "not sent"));
+        onForwarded(forward.command(), FixedReplies.refusal(Errno.EAGAIN, "not sent"));
         throw e;
       }
       builder.setForwarded(forward.command());
@@ -257,15 +257,18 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   private void acquire(AcquireInodes request) {
     long start = environment.nanos();
     List<Long> got = new ArrayList<>();
-Acquired answer; DelegatedPart part;
-try {
-answer = service.send(Operation.newBuilder().setAcquireInodes(request)).getAcquired();
-got.addAll(answer.getInodesList());
-part = recordsOf(got);
-} catch (RuntimeException e) {
-events.run(state -> state.acquisitions.onFailure(e, got));
-return; }
-events.run(state -> state.onAcquired(request, answer, part, environment.nanos() - start)); }
+    Acquired answer;
+    DelegatedPart part;
+    try {
+      answer = service.send(Operation.newBuilder().setAcquireInodes(request)).getAcquired();
+      got.addAll(answer.getInodesList());
+      part = recordsOf(got);
+    } catch (RuntimeException e) {
+      events.run(state -> state.acquisitions.onFailure(e, got));
+      return;
+    }
+    events.run(state -> state.onAcquired(request, answer, part, environment.nanos() - start));
+  }
 
   private DelegatedPart recordsOf(List<Long> inodes) {
     DelegatedPart.Builder all = DelegatedPart.newBuilder();

@@ -223,8 +223,9 @@ final class FileLocks {
       }
       try {
         // Beside a lost lock, this one would never be released. The service ends it with the open.
-long oldest = table.of(inode).lostLeases();
-if ((oldest >= 0 && oldest != lostLeases) || !metadata.lockHere(inode, message(request), wait)) {
+        long oldest = table.of(inode).lostLeases();
+        if ((oldest >= 0 && oldest != lostLeases)
+            || !metadata.lockHere(inode, message(request), wait)) {
           open.register();
           metadata.lock(
               inode, message(request), wait, table.meets(holder, request.first(), request.last()));

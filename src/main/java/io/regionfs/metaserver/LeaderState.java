@@ -386,8 +386,14 @@ final class LeaderState {
     }
     AcquireInodes.Builder chosen = asked.toBuilder().clearInodes().addAllInodes(inodes);
     Operation operation = Operation.newBuilder().setAcquireInodes(chosen).build();
-List<Long> rights = replica.read(names -> names.inodes().lockRights().keysAmong(asked.getInodesList().stream().filter(inodes::contains)));
-return delegations.recall(rights).thenCompose(returned -> propose(request, operation));
+    List<Long> rights =
+        replica.read(
+            names ->
+                names
+                    .inodes()
+                    .lockRights()
+                    .keysAmong(asked.getInodesList().stream().filter(inodes::contains)));
+    return delegations.recall(rights).thenCompose(returned -> propose(request, operation));
   }
 
   private static boolean waitsForReturn(Reply reply) {

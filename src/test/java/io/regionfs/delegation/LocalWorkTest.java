@@ -1,11 +1,11 @@
 package io.regionfs.delegation;
 
-import io.regionfs.model.AttributeChange;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.fs.Files;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.AttributeChange;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
@@ -164,19 +164,25 @@ class LocalWorkTest extends DelegationScript {
     assertThat(names(add(), directory)).isEmpty();
   }
 
-  
-@Test
-void anotherHostsFileIsChangedWithoutTheService() {
-NodeHost other = add();
-InodeId log = new Files(worker.files()).make(directory, "log", "text");
-acquire(other, directory);
-Runnable heal = cutService();
-cluster.join(cluster.runInBackground(() -> other.files().setAttributes(log, new AttributeChange(0600, null, null, 2L, null, null))));
-heal.run();
+  @Test
+  void anotherHostsFileIsChangedWithoutTheService() {
+    NodeHost other = add();
+    InodeId log = new Files(worker.files()).make(directory, "log", "text");
+    acquire(other, directory);
+    Runnable heal = cutService();
+    cluster.join(
+        cluster.runInBackground(
+            () ->
+                other
+                    .files()
+                    .setAttributes(log, new AttributeChange(0600, null, null, 2L, null, null))));
+    heal.run();
 
-assertThat(new Files(worker.files()).content(log)).isEqualTo("te"); }
+    assertThat(new Files(worker.files()).content(log)).isEqualTo("te");
+  }
 
-@Test void aRefusedCommandDoesNotBlockTheJournal() {
+  @Test
+  void aRefusedCommandDoesNotBlockTheJournal() {
     assertThatThrownBy(() -> setAttribute(directory, "user.large", "x".repeat(2 << 20)))
         .hasMessageContaining("E2BIG");
     cluster.join(cluster.runInBackground(worker.metadata()::sync));

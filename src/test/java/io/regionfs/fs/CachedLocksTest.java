@@ -79,21 +79,25 @@ class CachedLocksTest {
   }
 
   @Test
-void aLockHoldsWhileItsDirectoryIsAcquired() {
-InodeId directory = home.files().makeDirectory(InodeId.ROOT, Name.of("d"), 0777, Files.CALLER).inode();
-InodeId inner = new Files(home.files()).make(directory, "inner", "text");
-cluster.awaitRenewals();
-try (OpenFile open = open(locker, inner)) {
-open.lock(lockOf(1), true);
-List.of("a", "b", "c").forEach(name -> new Files(locker.files()).make(directory, name, ""));
-assertThat(cluster.consensus.holderOf(directory)).isEqualTo(locker.id());
-var second = cluster.runInBackground(() -> open.lock(lockOf(2), true));
-cluster.pass(Duration.ofSeconds(1));
-assertThat(second).isNotDone();
-open.flush(1);
-cluster.join(second); } }
+  void aLockHoldsWhileItsDirectoryIsAcquired() {
+    InodeId directory =
+        home.files().makeDirectory(InodeId.ROOT, Name.of("d"), 0777, Files.CALLER).inode();
+    InodeId inner = new Files(home.files()).make(directory, "inner", "text");
+    cluster.awaitRenewals();
+    try (OpenFile open = open(locker, inner)) {
+      open.lock(lockOf(1), true);
+      List.of("a", "b", "c").forEach(name -> new Files(locker.files()).make(directory, name, ""));
+      assertThat(cluster.consensus.holderOf(directory)).isEqualTo(locker.id());
+      var second = cluster.runInBackground(() -> open.lock(lockOf(2), true));
+      cluster.pass(Duration.ofSeconds(1));
+      assertThat(second).isNotDone();
+      open.flush(1);
+      cluster.join(second);
+    }
+  }
 
-@Test void hostsThatTakeTurnsDoNotPassTheRightAround() {
+  @Test
+  void hostsThatTakeTurnsDoNotPassTheRightAround() {
     List<Network.Call> returns =
         cluster.network.record(call -> call.request().getOperation().hasReturnLockRight());
     for (int i = 0; i < 100; i++) {

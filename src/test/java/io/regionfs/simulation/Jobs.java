@@ -127,7 +127,8 @@ final class Jobs {
           "link",
           List.of(place, other),
           () -> {
-            var unused = files.link(files.inodeOf(place.directory, place.name), other.directory, other.name);
+            var unused =
+                files.link(files.inodeOf(place.directory, place.name), other.directory, other.name);
             other.file = file;
           });
     } else if (!file.equals(other.file)) {

@@ -89,7 +89,9 @@ final class Programs implements Faults.Losses {
           () -> {
             jobs.work(node);
             faults.rest(
-                node.process(), scheduler.someNanos(Duration.ofMillis(300), Duration.ofSeconds(2L * features.nodes())));
+                node.process(),
+                scheduler.someNanos(
+                    Duration.ofMillis(300), Duration.ofSeconds(2L * features.nodes())));
           });
     }
     repeat(node, () -> jobs.watch(node, faults));

@@ -103,8 +103,8 @@ final class DelegatedCommands {
         acquire.getInodesList().stream()
             .distinct()
             .filter(id -> isFreeFor(acquire, inodes, inodes.find(id)))
-// The node would grant locks in two places.
-.filter(id -> inodes.lockRights().holder(id) == 0)
+            // The node would grant locks in two places.
+            .filter(id -> inodes.lockRights().holder(id) == 0)
             .toList();
     if (!living || free.isEmpty() || !delegations.add(free, acquire.getHolder())) {
       return FixedReplies.DONE;

@@ -1,11 +1,11 @@
 package io.regionfs.metaserver.state;
 
-import java.util.stream.Stream;
 import io.regionfs.proto.LockRight;
 import io.regionfs.proto.Operation;
 import java.util.Collection;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,9 +40,11 @@ public final class LockRights {
   }
 
   /** The keys of those files whose right a node has. */
-public List<Long> keysAmong(Stream<Long> files) { return files.filter(byInode::containsKey).map(LockRights::key).toList(); }
+  public List<Long> keysAmong(Stream<Long> files) {
+    return files.filter(byInode::containsKey).map(LockRights::key).toList();
+  }
 
-void add(LockRight right) {
+  void add(LockRight right) {
     byInode.put(right.getInode(), right);
   }
 

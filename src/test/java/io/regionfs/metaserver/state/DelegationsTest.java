@@ -109,7 +109,7 @@ class DelegationsTest {
     List<Operation> commands = commandsOn(made.getNewInode());
     commands.removeIf(Operation::hasRequestAllowance); // changes only what counts for quotas
     commands.removeIf(Operation::hasReturnLockRight); // a delegated file has none
-commands.removeIf(Operation::hasMakeRoom); // the leader answers it; it is never in the log
+    commands.removeIf(Operation::hasMakeRoom); // the leader answers it; it is never in the log
     assertThat(commands).anyMatch(Operation::hasMoveFile).anyMatch(Operation::hasTakeHome);
     for (Operation command : commands) {
       assertThat(tree.run(command.toBuilder()).getDelegatedList())
