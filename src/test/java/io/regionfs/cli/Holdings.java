@@ -29,6 +29,11 @@ record Holdings(String rdma, SortedMap<Integer, SortedMap<String, Long>> nodes) 
   /** Registered buffers of threads that a node makes when it has more to do, and keeps. */
   private static final long BUFFERS = 16;
 
+    /** Where to work. A host that is busy in the root opens one more connection, for its journal. */
+  static Path directory(ClusterFixture cluster, int host) {
+    return cluster.mnt(host).resolve("regions");
+  }
+
   static Holdings of(ClusterFixture cluster, int... hosts)
       throws IOException, InterruptedException {
     SortedMap<Integer, SortedMap<String, Long>> nodes = new TreeMap<>();

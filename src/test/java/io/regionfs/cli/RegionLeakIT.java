@@ -32,6 +32,7 @@ class RegionLeakIT extends SharedCluster {
   @BeforeAll
   void prepare() throws Exception {
     new Random(1).nextBytes(data);
+ Files.createDirectory(Holdings.directory(cluster, 1));
   }
 
   @Test
@@ -70,8 +71,8 @@ class RegionLeakIT extends SharedCluster {
   /** A region's home is the host that creates it. */
   private void cycle(int number) throws IOException {
     int home = 1 + number % 2;
-    Path there = cluster.mnt(home).resolve("region-" + number);
-    Path here = cluster.mnt(3 - home).resolve("region-" + number);
+    Path there = Holdings.directory(cluster, home).resolve("region-" + number);
+    Path here = Holdings.directory(cluster, 3 - home).resolve("region-" + number);
     Files.createFile(there);
     data[0] = (byte) number;
     Files.write(here, data, StandardOpenOption.WRITE);

@@ -42,6 +42,7 @@ class VanishedHostIT extends SharedCluster {
   @BeforeAll
   void prepare() throws Exception {
     new Random(1).nextBytes(data);
+ Files.createDirectory(Holdings.directory(cluster, 1));
   }
 
   /** What a failed test left. */
@@ -111,7 +112,7 @@ class VanishedHostIT extends SharedCluster {
     ByteBuffer block = ByteBuffer.wrap(data.clone());
     try (FileChannel file =
         FileChannel.open(
-            cluster.mnt(2).resolve("of-1"), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+            Holdings.directory(cluster, 2).resolve("of-1"), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
       while (transfer.at(file, block.clear()) > 0) { // what fails half-way is short, and then fails
         transfers.incrementAndGet();
       }
@@ -128,11 +129,11 @@ class VanishedHostIT extends SharedCluster {
   /** Each host has a file that the other one writes and reads. */
   private void workBothWays() throws IOException {
     for (int home = 1; home <= 2; home++) {
-      Path there = cluster.mnt(home).resolve("of-" + home);
+      Path there = Holdings.directory(cluster, home).resolve("of-" + home);
       if (!Files.exists(there)) {
         Files.createFile(there);
       }
-      Path here = cluster.mnt(3 - home).resolve("of-" + home);
+      Path here = Holdings.directory(cluster, 3 - home).resolve("of-" + home);
       Files.write(here, data, StandardOpenOption.WRITE);
       assertThat(there).hasBinaryContent(data);
       assertThat(here).hasBinaryContent(data);
