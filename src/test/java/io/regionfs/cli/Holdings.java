@@ -29,7 +29,7 @@ record Holdings(String rdma, SortedMap<Integer, SortedMap<String, Long>> nodes) 
   /** Registered buffers of threads that a node makes when it has more to do, and keeps. */
   private static final long BUFFERS = 16;
 
-    /** Where to work. A host that is busy in the root opens one more connection, for its journal. */
+  /** Where to work. A host that is busy in the root opens one more connection, for its journal. */
   static Path directory(ClusterFixture cluster, int host) {
     return cluster.mnt(host).resolve("regions");
   }

@@ -32,7 +32,7 @@ class RegionLeakIT extends SharedCluster {
   @BeforeAll
   void prepare() throws Exception {
     new Random(1).nextBytes(data);
- Files.createDirectory(Holdings.directory(cluster, 1));
+    Files.createDirectory(Holdings.directory(cluster, 1));
   }
 
   @Test

@@ -42,7 +42,7 @@ class VanishedHostIT extends SharedCluster {
   @BeforeAll
   void prepare() throws Exception {
     new Random(1).nextBytes(data);
- Files.createDirectory(Holdings.directory(cluster, 1));
+    Files.createDirectory(Holdings.directory(cluster, 1));
   }
 
   /** What a failed test left. */
@@ -112,7 +112,9 @@ class VanishedHostIT extends SharedCluster {
     ByteBuffer block = ByteBuffer.wrap(data.clone());
     try (FileChannel file =
         FileChannel.open(
-            Holdings.directory(cluster, 2).resolve("of-1"), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+            Holdings.directory(cluster, 2).resolve("of-1"),
+            StandardOpenOption.READ,
+            StandardOpenOption.WRITE)) {
       while (transfer.at(file, block.clear()) > 0) { // what fails half-way is short, and then fails
         transfers.incrementAndGet();
       }

@@ -1,0 +1,173 @@
+package io.regionfs.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
+
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
+import io.regionfs.replication.IncomingReplicas;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Hosts act on a layout that has changed, or is changing. */
+class FailOverFaultsTest extends WorstMoments {
+  @Test
+  void aNodeStartsAlthoughAnAbsentHostHasTheDirectoryOfItsReplicatedFile() {
+    NodeHost home = cluster.add(1 << 20, "dirsync"); // too small to keep a journal
+    NodeHost backup = cluster.add(AMPLE_BYTES, "dirsync");
+    NodeHost holder = cluster.add(AMPLE_BYTES);
+    InodeId top = directory(home.node());
+    InodeId file = makeFile(home.node(), top);
+    try (OpenFile open = open(home.node(), file)) {
+      new Program(home.node()).write(open, 0, 8, 1, false);
+    }
+    Programs.setAttribute(home.node(), file, "replicas", "2");
+    cluster.eventually(
+        () -> {
+          Name name = Name.of("made at " + cluster.scheduler.now());
+          boolean delegated = cluster.consensus.holderOf(file).equals(holder.id());
+          var unused = holder.files().makeFile(top, name, 0666, Program.CALLER);
+          assertThat(delegated).isTrue();
+        });
+    cluster.nodes.forEach(NodeHost::kill);
+    cluster.pass(Duration.ofSeconds(15));
+
+    cluster.startAgain(home);
+    cluster.startAgain(backup);
+    cluster.startAgain(holder);
+
+    try (OpenFile open = open(holder.node(), file)) {
+      assertThat(new Program(holder.node()).read(open, 0, 8)).containsExactly(1);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aHomeThatIsReplacedDuringItsOwnWriteRepeatsItAtTheNewHome(boolean appends) {
+    cluster.addAll(2, AMPLE_BYTES, "dirsync");
+    Program cutOff = new Program(cluster.nodes.get(0).node());
+    Program other = new Program(cluster.nodes.get(1).node());
+    InodeId file = makeFile(cutOff.node, directory(cutOff.node, "replicas", "2"));
+    try (OpenFile own = open(cutOff.node, file)) {
+      cutOff.write(own, 0, 8, 1, false);
+      Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
+      boolean[] written = {false};
+      cutOff
+          .node
+          .process()
+          .execute(
+              () -> {
+                cutOff.write(own, 8, 8, 2, appends);
+                written[0] = true;
+              });
+      cluster.pass(Duration.ofSeconds(15));
+      try (OpenFile far = open(other.node, file)) {
+        other.write(far, 0, 8, 3, false);
+        reconnect.run();
+        cluster.await(() -> written[0], () -> "the write hangs");
+        assertThat(other.read(far, 0, 32)).containsExactly(3, 2);
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anAppendUnderALayoutFromBeforeAFailOverSurvivesAKillOfTheNewHome(boolean afterAsking) {
+    NodeHost.Node first = start(2).get(0);
+    InodeId file = makeFile(first, directory(first, "replicas", "2"));
+    NodeHost second = cluster.nodes.get(1);
+    Program writer = new Program(start(1).get(0));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      var unused = cluster.network.isolate(cluster.nodes.get(0).name);
+      cluster.eventually(
+          () -> assertThat(second.metadata().attributes(file).home()).isEqualTo(second.id()));
+
+      Predicate<Network.Call> fatal =
+          call ->
+              call.to().equals(second.name)
+                  && (afterAsking
+                      ? call.request().getHome().hasAppend()
+                      : call.request().getHome().hasFindAppend());
+      List<Network.Call> sent = cluster.network.record(fatal);
+      Runnable deliver = cluster.network.drop(fatal);
+      CompletableFuture<Boolean> appended =
+          cluster.runInBackground(() -> writer.write(open, 0, 8, 2, true));
+      cluster.await(() -> !sent.isEmpty(), () -> "the new home is not called");
+      second.kill();
+      deliver.run();
+      cluster.startAgain(second);
+      assertThat(cluster.join(appended)).isTrue();
+      assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
+    }
+  }
+
+  @Test
+  void nothingIsReadFromTheCardOfAStoppedHomeThatWasReplaced() {
+    cluster.useCards();
+    List<NodeHost.Node> nodes = start(2);
+    InodeId file = makeFile(nodes.get(0), directory(nodes.get(0), "replicas", "2"));
+    Program writer = new Program(nodes.get(1));
+    Program reader = new Program(start(1).get(0));
+    try (OpenFile written = open(writer.node, file);
+        OpenFile read = open(reader.node, file)) {
+      writer.write(written, 0, 8, 1, false);
+      assertThat(reader.read(read, 0, 8)).containsExactly(1);
+      nodes.get(0).process().pause();
+      writer.write(written, 0, 8, 2, false);
+      assertThat(reader.read(read, 0, 8)).containsExactly(2);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aCallThatHasWaitedForTheServiceLeavesANewerCopyAlone(boolean adopts) {
+    List<NodeHost.Node> nodes = start(2);
+    Program writer = new Program(nodes.get(0));
+    NodeHost backup = cluster.nodes.get(1);
+    NodeId home = cluster.nodes.get(0).id();
+    InodeId file = makeFile(writer.node, directory(writer.node, "replicas", "2"));
+    IncomingReplicas incoming = backup.node().core().home().replicator().incoming();
+    try (OpenFile open = open(writer.node, file)) {
+      backup.lent().makeBackup(file, 5, backup.id(), null); // as of a former primary
+      int[] questions = {0};
+      Runnable answer =
+          cluster.network.hold(
+              call ->
+                  call.from().equals(backup.name)
+                      && call.request().getQuery().getAttributesOf() == file.value()
+                      && questions[0]++ == 0);
+      var late =
+          cluster.inBackground(
+              () ->
+                  catchThrowableOfType(
+                      FsException.class,
+                      () -> {
+                        if (adopts) {
+                          var unused = incoming.adoptBackup(file, 7, home, 0);
+                        } else {
+                          incoming.makeBackup(file, 7, home);
+                        }
+                      }));
+      cluster.await(() -> questions[0] > 0, () -> "the service is not asked");
+      writer.write(open, 0, 8, 1, false);
+      cluster.await(
+          () -> !cluster.consensus.layoutOf(file).part(0).inSync().isEmpty(),
+          () -> "no new copy is made");
+      answer.run();
+      assertThat(cluster.join(late)).hasMessageContaining("EAGAIN");
+    }
+    cluster.nodes.get(0).kill();
+    try (OpenFile open = open(backup.node(), file)) {
+      assertThat(new Program(backup.node()).read(open, 0, 8)).containsExactly(1);
+    }
+  }
+}

@@ -1,0 +1,169 @@
+package io.regionfs.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
+
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Hosts fail, or are slow, while a file is made or first written. */
+class NewFileFaultsTest extends WorstMoments {
+  @Test
+  void aStripedFileIsEmptyIfItsFirstWriterDiesBeforeItReachesTheHosts() {
+    cluster.addAll(2, AMPLE_BYTES, "dirsync");
+    Program other = new Program(cluster.nodes.get(0).node());
+    InodeId file = makeFile(other.node, directory(other.node, "stripe", "2x64K"));
+    NodeHost writer = cluster.add(AMPLE_BYTES, "dirsync");
+    Predicate<Network.Call> attach =
+        call -> call.from().equals(writer.name) && call.request().getHome().hasAttach();
+    List<Network.Call> sent = cluster.network.record(attach);
+    var unused = cluster.network.drop(attach);
+    writer.process().execute(() -> open(writer.node(), file).close());
+    cluster.await(() -> !sent.isEmpty(), () -> "the writer does not attach");
+
+    writer.kill();
+    cluster.pass(Duration.ofSeconds(30));
+
+    try (OpenFile open = open(other.node, file)) {
+      assertThat(other.read(open, 0, 8)).isEmpty();
+      other.write(open, 64 << 10, 8, 1, false);
+      assertThat(other.read(open, 64 << 10, 16)).containsExactly(1);
+    }
+  }
+
+  @Test
+  void aFileWithCopiesThatIsRemovedWhileItIsMadeLeavesNothing() throws InterruptedException {
+    List<NodeHost.Node> nodes = start(2);
+    InodeId top = directory(nodes.get(0), "replicas", "2");
+    cluster.network.slowDown(nodes.get(0).toString());
+    nodes.get(1).process().execute(() -> removeForEver(nodes.get(1), top));
+    for (int i = 0; i < 20; i++) {
+      var unused = makeFile(nodes.get(0), top);
+      cluster.eventually(() -> assertThat(Programs.list(nodes.get(0), top)).isEmpty());
+    }
+    cluster.eventually(() -> assertThat(nodes.get(0).core().lent().status().regions()).isZero());
+  }
+
+  @Test
+  void aFileIsMadeAlthoughTheHostOfItsCopyLosesItsLease() {
+    makeFileWithACopy(
+        top -> {
+          var unused = cluster.network.isolate(cluster.nodes.get(1).name);
+          cluster.pass(Duration.ofSeconds(15));
+        });
+  }
+
+  @Test
+  void aFileIsMadeAlthoughItsMakerLosesItsLeaseAndAnotherHostRemovesIt() {
+    makeFileWithACopy(
+        top -> {
+          Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
+          cluster.pass(Duration.ofSeconds(15));
+          cluster.nodes.get(1).files().unlink(top, NAME);
+          reconnect.run();
+        });
+    for (NodeHost host : cluster.nodes) {
+      cluster.eventually(() -> assertThat(host.lent().status().regions()).isZero());
+    }
+  }
+
+  @Test
+  void aCopyIsNotListedAfterItsHostHasDroppedIt() {
+    List<InodeId> files = new ArrayList<>();
+    makeFileWithACopy(
+        top -> {
+          NodeHost backup = cluster.nodes.get(1);
+          files.add(backup.files().inodeOf(top, NAME));
+          Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
+          cluster.eventually(() -> assertThat(backup.lent().hasBytesOf(files.get(0))).isFalse());
+          var unused = cluster.network.drop(call -> call.request().getHome().hasMakeCopy());
+          reconnect.run();
+          cluster.pass(Duration.ofSeconds(5));
+        });
+
+    assertThat(cluster.consensus.layoutOf(files.get(0)).part(0).inSync()).isEmpty();
+  }
+
+  /**
+   * @param meanwhile gets the directory, just before the service hears that the copy is in sync
+   */
+  private void makeFileWithACopy(Consumer<InodeId> meanwhile) {
+    cluster.addAll(2, AMPLE_BYTES, "dirsync");
+    NodeHost.Node maker = cluster.nodes.get(0).node();
+    InodeId top = directory(maker, "replicas", "2");
+    Predicate<Network.Call> namesCopy =
+        call ->
+            call.request().getOperation().getChangeLayout().getLayout().getPartsList().stream()
+                .anyMatch(part -> part.getInSyncCount() > 0);
+    List<Network.Call> sent = cluster.network.record(namesCopy);
+    Runnable release = cluster.network.hold(namesCopy);
+    List<InodeId> made = new ArrayList<>();
+    maker.process().execute(() -> made.add(makeFile(maker, top)));
+    cluster.await(() -> !sent.isEmpty(), () -> "the file gets no copy");
+    meanwhile.accept(top);
+    release.run();
+    cluster.await(() -> !made.isEmpty(), () -> "mknod hangs");
+  }
+
+  @Test
+  void aFirstWriterThatIsLateLeavesNoRegionOfADeletedFile() {
+    List<NodeHost.Node> nodes = start(2);
+    InodeId file = makeFile(nodes.get(0), InodeId.ROOT);
+    Runnable deliver = cluster.network.drop(call -> call.request().getHome().hasAttach());
+    var failure =
+        cluster.inBackground(
+            () -> catchThrowableOfType(FsException.class, () -> open(nodes.get(1), file).close()));
+    cluster.pass(Duration.ofSeconds(1));
+    Runnable reconnect = cutOffFromService(cluster.nodes.get(1));
+    nodes.get(0).files().unlink(InodeId.ROOT, NAME);
+    cluster.pass(Duration.ofSeconds(3));
+    deliver.run();
+    reconnect.run();
+    assertThat(cluster.join(failure)).hasMessageContaining("ENOENT");
+    assertThat(nodes.get(0).core().lent().status().regions()).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aSlowFirstWriterKeepsNobodyFromTheFile(boolean striped) {
+    List<NodeHost.Node> nodes = start(2);
+    InodeId file =
+        makeFile(nodes.get(0), striped ? directory(nodes.get(0), "stripe", "2x64K") : InodeId.ROOT);
+    Program other = new Program(nodes.get(1));
+    NodeHost slow = cluster.add(AMPLE_BYTES, "dirsync");
+    Runnable deliver =
+        cluster.network.drop(call -> call.from().equals(slow.name) && call.request().hasHome());
+    var first = cluster.runInBackground(() -> open(slow.node(), file).close());
+    cluster.pass(Duration.ofSeconds(1));
+    try (OpenFile read = other.node.files().open(file, Program.O_RDONLY, Program.CALLER)) {
+      assertThat(other.read(read, 0, 8)).isEmpty();
+      try (OpenFile written = open(other.node, file)) {
+        other.write(written, 64 << 10, 8, 1, false);
+      }
+      deliver.run();
+      var unused = cluster.join(first);
+      assertThat(other.read(read, 64 << 10, 16)).containsExactly(1);
+    }
+    assertThat(slow.files().attributes(file).size()).isEqualTo((64 << 10) + 8);
+  }
+
+  private static void removeForEver(NodeHost.Node node, InodeId directory) {
+    try {
+      while (true) {
+        Programs.removeAll(node, directory);
+        node.process().sleep(Duration.ofMillis(5));
+      }
+    } catch (InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+}

@@ -1,0 +1,85 @@
+package io.regionfs.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.InodeId;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A file gets its final size although its writer or its home is away. */
+class SettlingFaultsTest extends WorstMoments {
+  @Test
+  void aFileIsSettledIfItsLastWriterClosesItWithoutTheHome() {
+    cluster.addAll(2, AMPLE_BYTES, "dirsync");
+    Program reader = new Program(cluster.nodes.get(0).node());
+    InodeId file = makeFile(reader.node, InodeId.ROOT);
+    NodeHost writer = cluster.nodes.get(1);
+    cluster.pass(Duration.ofSeconds(5)); // the service looks for such files after each join
+
+    var unused = writer.metadata().open(file, true); // and it fails to make the region
+    open(writer.node(), file).close();
+    cluster.pass(Duration.ofSeconds(5));
+
+    try (OpenFile open = open(reader.node, file)) {
+      assertThat(reader.read(open, 0, 8)).isEmpty();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1})
+  void aFileIsNeitherSettledNorSealedWhileAHostWithoutALeaseWritesIt(int home) {
+    List<NodeHost.Node> nodes = start(3);
+    Program away = new Program(nodes.get(0));
+    Program other = new Program(nodes.get(2));
+    InodeId file = makeFile(nodes.get(home), InodeId.ROOT);
+    try (OpenFile own = open(away.node, file);
+        OpenFile read = other.node.files().open(file, 0, Program.CALLER)) {
+      away.write(own, 0, 8, 1, false);
+      try (OpenFile far = open(other.node, file)) {
+        assertThat(other.read(far, 0, 32)).containsExactly(1);
+      }
+      Runnable reconnect = cutOffFromService(cluster.nodes.get(0));
+      open(other.node, file).close();
+      Programs.setAttribute(other.node, file, "sealed", "1");
+      away.write(own, 8, 8, 2, false);
+      assertThat(other.node.files().attributes(file).size()).isEqualTo(16);
+
+      Runnable reopen = cluster.network.hold(call -> call.request().getOperation().hasOpen());
+      reconnect.run();
+      cluster.pass(Duration.ofSeconds(5));
+      away.write(own, 16, 8, 3, false);
+      assertThat(other.node.files().attributes(file).size()).isEqualTo(24);
+      assertThat(other.read(read, 0, 32)).containsExactly(1, 2, 3);
+      reopen.run();
+    }
+    cluster.eventually(() -> assertThat(other.node.files().attributes(file).isSealed()).isTrue());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"is killed", "is mounted again", "is forgotten"})
+  @SuppressWarnings("MustBeClosedChecker") // the writer never closes
+  void aFileIsSettledWhenItsWriterWithoutALease(String fate) {
+    List<NodeHost.Node> nodes = start(2);
+    NodeHost away = cluster.nodes.get(0);
+    NodeHost home = cluster.nodes.get(1);
+    InodeId file = makeFile(home.node(), InodeId.ROOT);
+    new Program(nodes.get(0)).write(open(nodes.get(0), file), 0, 8, 1, false);
+    Runnable reconnect = cutOffFromService(away);
+    assertThat(home.metadata().attributes(file).atHome()).isTrue();
+    switch (fate) {
+      case "is killed" -> away.kill();
+      case "is forgotten" -> home.metadata().forget(away.id());
+      default -> {
+        away.kill();
+        reconnect.run();
+        cluster.startAgain(away);
+      }
+    }
+    cluster.eventually(() -> assertThat(home.metadata().attributes(file).atHome()).isFalse());
+    assertThat(home.metadata().attributes(file).size()).isEqualTo(8);
+  }
+}

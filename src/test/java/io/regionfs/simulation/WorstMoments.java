@@ -1,0 +1,58 @@
+package io.regionfs.simulation;
+
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+
+/** For orders of events that seeds have found. A seed tells another story when the code changes. */
+abstract class WorstMoments {
+  static final long AMPLE_BYTES = 64 << 20;
+  static final Name NAME = Name.of("file");
+
+  SimulatedCluster cluster;
+
+  @BeforeEach
+  void makeCluster() throws IOException {
+    cluster = new SimulatedCluster(1);
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    cluster.close();
+  }
+
+  List<NodeHost.Node> start(int nodes) {
+    return Stream.generate(() -> cluster.add(AMPLE_BYTES, "dirsync").node()).limit(nodes).toList();
+  }
+
+  static InodeId directory(NodeHost.Node node, String... attributes) {
+    InodeId made =
+        node.files().makeDirectory(InodeId.ROOT, Name.of("top"), 0777, Program.CALLER).inode();
+    for (int i = 0; i < attributes.length; i += 2) {
+      Programs.setAttribute(node, made, attributes[i], attributes[i + 1]);
+    }
+    return made;
+  }
+
+  static InodeId makeFile(NodeHost.Node node, InodeId directory) {
+    return node.files().makeFile(directory, NAME, 0666, Program.CALLER).inode();
+  }
+
+  static OpenFile open(NodeHost.Node node, InodeId file) {
+    return node.files().open(file, Program.O_RDWR, Program.CALLER);
+  }
+
+  /** Returns when the host's lease has ended. The result ends the cut. */
+  Runnable cutOffFromService(NodeHost host) {
+    Runnable reconnect =
+        cluster.network.drop(call -> call.from().equals(host.name) && !call.request().hasHome());
+    cluster.pass(Duration.ofSeconds(15));
+    return reconnect;
+  }
+}
