@@ -33,8 +33,14 @@ import org.slf4j.LoggerFactory;
 public final class JournalSessions implements JournalBackups, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(JournalSessions.class);
 
-  /** A host that has refused a journal, or was silent, is not asked again for so long. */
+  /** A host that has refused a journal is not asked again for so long. */
   private static final long AVOIDED_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  /** One that has made a program wait in vain is avoided longer, by this multiple of the wait. */
+  private static final int AVOIDED_WAITS = 5;
+
+  /** A failure that takes longer is silence. The service is then quicker than the next host. */
+  private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final Environment environment;
   private final LentMemory memory;
@@ -42,7 +48,7 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
   private final RemoteRegions others;
   private final FileHomes homes;
 
-  /** Since when each host is avoided. */
+  /** Until when each host is avoided. */
   private final Map<NodeId, Long> avoided = new ConcurrentHashMap<>();
 
   private final BackgroundWork closer;
@@ -67,11 +73,13 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
   @Override
   public @Nullable Session open(int hosts) {
     long id = environment.random().nextLong(1, Long.MAX_VALUE);
-    avoided.values().removeIf(since -> environment.nanos() - since > AVOIDED_NANOS);
+    long start = environment.nanos();
+    avoided.values().removeIf(until -> start - until > 0);
     List<JournalWriter> writers = new ArrayList<>();
     for (NodeId host : candidates()) {
-      if (writers.size() < hosts) {
-        openAt(host, id, writers);
+      openAt(host, id, writers);
+      if (writers.size() >= hosts || (writers.isEmpty() && isLongAgo(start))) {
+        break;
       }
     }
     return writers.isEmpty() ? null : new OpenSession(id, writers);
@@ -91,12 +99,22 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
   }
 
   private void openAt(NodeId host, long id, List<JournalWriter> writers) {
+    long start = environment.nanos();
     try {
       Uninterrupted.run(() -> writers.add(new JournalWriter(others, homes.self(), host, id)));
     } catch (FsException e) {
       LOG.debug("Node {} takes no copy of the journal: {}", host, e.getMessage());
-      avoided.put(host, environment.nanos());
+      avoid(host, start);
     }
+  }
+
+  private void avoid(NodeId host, long waitedSince) {
+    long now = environment.nanos();
+    avoided.put(host, now + AVOIDED_NANOS + AVOIDED_WAITS * (now - waitedSince));
+  }
+
+  private boolean isLongAgo(long time) {
+    return environment.nanos() - time > SILENCE_NANOS;
   }
 
   /**
@@ -196,7 +214,12 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
     public boolean sendAdded() {
       boolean all = true;
       for (JournalWriter writer : writers) {
-        all &= writer.sendAdded();
+        long start = environment.nanos();
+        boolean sent = writer.sendAdded();
+        if (!sent && isLongAgo(start)) {
+          avoid(writer.host(), start);
+        }
+        all &= sent;
       }
       return all;
     }

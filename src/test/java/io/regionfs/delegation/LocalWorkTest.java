@@ -14,6 +14,7 @@ import io.regionfs.simulation.NodeHost;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -77,6 +78,20 @@ class LocalWorkTest extends DelegationScript {
     worker.kill();
 
     assertThat(names(other, vital)).contains("last");
+  }
+
+  @Test
+  void aChangeDoesNotWaitForOneSilentBackupAfterAnother() {
+    List<NodeHost> others = Stream.generate(this::add).limit(5).toList();
+    cluster.awaitRenewals();
+    assertWorksAlone(InodeId.ROOT, InodeId.ROOT);
+    others.forEach(other -> cluster.network.cut(worker.name, other.name));
+    long start = cluster.environment().nanos();
+
+    work(InodeId.ROOT, InodeId.ROOT);
+
+    assertThat(Duration.ofNanos(cluster.environment().nanos() - start))
+        .isLessThan(Duration.ofSeconds(10));
   }
 
   @Test
