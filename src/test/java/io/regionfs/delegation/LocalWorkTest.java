@@ -127,6 +127,16 @@ class LocalWorkTest extends DelegationScript {
   }
 
   @Test
+  void aNeedlessOpenDoesNotKeepARemovedFile() {
+    InodeId file = new Files(worker.files()).make(directory, "file", "text");
+    cluster.pass(Duration.ofSeconds(2));
+    worker.metadata().open(file, false); // as the service does for a silent node
+    worker.files().unlink(directory, Name.of("file"));
+
+    cluster.eventually(() -> assertThat(worker.lent().hasBytesOf(file)).isFalse());
+  }
+
+  @Test
   void theNameOfAnExportedFileEndsWithItsHome() {
     NodeHost home = add();
     InodeId exported = file(home, directory, "exported");

@@ -65,10 +65,7 @@ public final class EndangeredFiles {
     if (member == null) {
       return List.of();
     }
-    return member
-        .opens()
-        .filter(id -> isNameless(inodes.find(id)) && !inodes.delegations().isDelegated(id))
-        .toList();
+    return member.opens().filter(id -> isNameless(inodes.find(id))).toList();
   }
 
   private static boolean isNameless(@Nullable Inode inode) {
