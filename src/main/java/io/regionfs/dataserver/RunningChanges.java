@@ -5,6 +5,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.replication.CallerFence;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcResponder;
 import java.util.Queue;
@@ -34,7 +35,9 @@ final class RunningChanges {
     Change change = new Change(responder, request);
     running.add(change);
     try {
-      return responder.isFenced() ? Refusal.fenced() : work.get();
+      return responder.isFenced()
+          ? Refusal.fenced()
+          : CallerFence.during(responder::isFenced, work);
     } finally {
       running.remove(change);
     }

@@ -276,11 +276,15 @@ public final class PrimaryReplica implements ChangeOrder {
 
   /** Carries out a change that this primary makes itself. No other host has a write lease then. */
   <T> T inOrder(Supplier<T> change) {
+    boolean begun = Thread.currentThread().equals(changer);
     return inOrderKeepingLease(
         () -> {
           inherited.adopt();
           writer.recall();
           reportBackups();
+          if (!begun) {
+            CallerFence.check();
+          }
           return change.get();
         });
   }

@@ -119,4 +119,28 @@ class RepeatedWritesTest extends WorstMoments {
       assertThat(region.stat().size()).isEqualTo(8);
     }
   }
+
+  @Test
+  @SuppressWarnings("MustBeClosedChecker") // the killed process never closes
+  void aChangeIsDroppedIfItsConnectionEndsWhileItWaitsForAnother() {
+    Program home = new Program(start(2).get(0));
+    InodeId file = makeFile(home.node, directory(home.node, "replicas", "2"));
+    NodeHost killed = cluster.add(AMPLE_BYTES, "dirsync");
+    Region far =
+        killed.node().core().home().regions().open(file, cluster.consensus.layoutOf(file), false);
+    try (OpenFile own = open(home.node, file)) {
+      home.write(own, 0, 8, 1, false);
+      Runnable release = cluster.network.hold(call -> call.request().getHome().getCopy() != 0);
+      home.node.process().execute(() -> home.write(own, 8 << 20, 8, 2, false));
+      cluster.pass(Duration.ofMillis(100));
+      killed.process().execute(() -> far.truncate(0));
+      cluster.pass(Duration.ofMillis(100));
+      killed.kill();
+      cluster.pass(Duration.ofMillis(100));
+      release.run();
+      cluster.pass(Duration.ofSeconds(1));
+
+      assertThat(home.read(own, 0, 8)).containsExactly(1);
+    }
+  }
 }
