@@ -229,6 +229,7 @@ public final class FileMessages {
    * How many backups are missing or differ, in the worst part.
    *
    * @param on for the next request; 0: the whole file is compared
+   * @param lost whether no host has the bytes of some part
    */
-  public record Compared(long on, long missing, long different) {}
+  public record Compared(long on, long missing, long different, boolean lost) {}
 }

@@ -46,7 +46,16 @@ final class CheckCommand implements Callable<Integer> {
   private final List<Problem> problems = new ArrayList<>();
 
   /** How many copies of a file are missing, and how many differed and are being made again. */
-  private record Problem(String path, long inode, long missing, long different) {}
+  private record Problem(String path, long inode, long missing, long different, boolean lost) {
+    String text() {
+      if (lost) {
+        return "lost";
+      }
+      return different > 0
+          ? different + " different, being rebuilt"
+          : missing + " missing, or still being copied";
+    }
+  }
 
   private record Report(long files, List<Problem> problems) {}
 
@@ -66,7 +75,10 @@ final class CheckCommand implements Callable<Integer> {
     if (!problems.isEmpty()) {
       throw new CommandException(
           Counts.of(problems.size(), "file has", "files have")
-              + " missing or different copies: 'regionfs status' shows the repair");
+              + " missing or different copies: 'regionfs status' shows the repair"
+              + (problems.stream().anyMatch(Problem::lost)
+                  ? "; lost files can only be removed"
+                  : ""));
     }
     return Main.DONE;
   }
@@ -94,26 +106,23 @@ final class CheckCommand implements Callable<Integer> {
     long on = 0;
     long missing = 0;
     long different = 0;
+    boolean lost = false;
     do {
       FileMessages.Compared answer =
           node.control().ask(ControlCommand.CHECK_COPIES, new FileMessages.Compare(inode, on));
       on = answer.on();
       missing = Math.max(missing, answer.missing());
       different += answer.different();
+      lost |= answer.lost();
     } while (on != 0);
     files++;
     if (missing == 0 && different == 0) {
       return;
     }
-    problems.add(new Problem(path, inode, missing, different));
+    Problem problem = new Problem(path, inode, missing, different, lost);
+    problems.add(problem);
     if (!json.wanted()) {
-      out()
-          .println(
-              path
-                  + ": "
-                  + (different > 0
-                      ? different + " different, being rebuilt"
-                      : missing + " missing, or still being copied"));
+      out().println(path + ": " + problem.text());
     }
   }
 }

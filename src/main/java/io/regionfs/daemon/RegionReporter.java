@@ -205,7 +205,7 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
         throw e;
       }
     }
-    return new FileMessages.Compared(0, 0, 0);
+    return new FileMessages.Compared(0, 0, 0, false);
   }
 
   /** The comparison goes on where the slowest part has stopped. */
@@ -219,6 +219,9 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
       Reply reply =
           call(primary, HomeCall.newBuilder().setInode(inode).setCheckCopies(request.on()));
       if (reply.getErrno() != 0) {
+        if (part.inSync().isEmpty() && bytesAt(part.primary(), new InodeId(inode)) == Bytes.LOST) {
+          return new FileMessages.Compared(0, part.wanted(), different, true);
+        }
         throw new CommandException(primary.name() + " cannot compare it: " + reply.getDetail());
       }
       CopiesChecked checked = reply.getHome().getCopiesChecked();
@@ -228,7 +231,7 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
       missing = Math.max(missing, part.wanted() - 1 - checked.getComplete());
       different = Math.max(different, checked.getDifferent());
     }
-    return new FileMessages.Compared(next, missing, different);
+    return new FileMessages.Compared(next, missing, different, false);
   }
 
   /** Null if the home does not have the region yet, because nothing was written to it. */

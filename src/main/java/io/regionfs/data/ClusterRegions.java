@@ -142,10 +142,12 @@ public final class ClusterRegions implements Regions {
   @Override
   @MustBeClosed
   public LayoutRegion open(InodeId inode, Layout known, boolean mayBeNew) {
-    return follow(
-        inode,
-        known,
-        now -> new LayoutRegion(inode, now, openParts(inode, now, mayBeNew ? known : null), this));
+    ConfirmedLayout confirmed = new ConfirmedLayout(environment, metadata, inode);
+    Function<Layout, Region> open =
+        mayBeNew
+            ? now -> confirmed.whileValid(now, () -> openParts(inode, now, known))
+            : now -> openParts(inode, now, null);
+    return follow(inode, known, now -> new LayoutRegion(inode, now, open.apply(now), this));
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.regionfs.fs;
 
 import io.regionfs.data.BackingFile;
+import io.regionfs.data.ConfirmedLayout;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.meta.Metadata;
@@ -50,6 +51,7 @@ final class OpenRegion {
   private final Metadata metadata;
   private final Regions regions;
   private final PassthroughPolicy policy;
+  private final ConfirmedLayout confirmed;
 
   /** Signalled when the region has been attached. */
   private final Condition attached;
@@ -112,6 +114,7 @@ final class OpenRegion {
     this.regions = regions;
     this.policy = policy;
     this.attached = attached;
+    this.confirmed = new ConfirmedLayout(environment, metadata, id);
   }
 
   /** The region if it is attached; needs no lock. */
@@ -237,6 +240,7 @@ final class OpenRegion {
 
   @SuppressWarnings("MustBeClosed") // closed here or by close()
   private void make(@Nullable Instant mtime) {
+    layout = confirmed.refresh(layout);
     Region made = regions.open(id, layout, true);
     try {
       if (layout.wanted() > 1) {

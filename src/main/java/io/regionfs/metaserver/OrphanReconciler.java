@@ -124,10 +124,13 @@ final class OrphanReconciler implements Passes.Work {
     }
   }
 
-  /** A writer may have got no answer from the home. First, other writers may settle the file. */
+  /**
+   * A writer may have got no answer from the home, or have overlapped others. First, other writers
+   * may settle the file.
+   */
   private void onClose(Close close) {
     long file = close.getInode();
-    if (!close.hasSettled() && awaitsSettling(file) && closed.add(file)) {
+    if (awaitsSettling(file) && closed.add(file)) {
       term.schedule(
           ATTEMPT,
           () -> {

@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * UNKNOWN     UNREPORTED  the region needs or frees memory, or was promoted
  * UNREPORTED  ALLOWED     the service answers with a number of bytes
  * UNREPORTED  UNLIMITED   the service answers that no quota limits the file
- * ALLOWED     ALLOWED     the region needs more, and the service is asked again
+ * ALLOWED     UNREPORTED  the region needs more, and the service is asked again
  * ALLOWED     UNREPORTED  the region frees memory, or has a surplus after 0.5 s without a request
  * UNLIMITED   ALLOWED     the region needs memory after 2 s or newer quotas, and is limited now
  * ALLOWED     UNKNOWN     10 s have passed without a request, unless the region is direct
@@ -117,6 +117,7 @@ public final class Allowances implements AutoCloseable {
     }
 
     private Allowance ask(AllowanceService service, long held, long least, long most) {
+      reported = false; // the service may allow it, and its answer be lost
       Allowance answer = service.request(region.inode(), held, least, most);
       bytes = answer.bytes();
       unlimited = answer.unlimited() ? answer.version() : -1;

@@ -1,8 +1,11 @@
 package io.regionfs.chaos;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
 /**
@@ -11,6 +14,7 @@ import java.util.regex.Pattern;
  */
 final class Audit {
   private static final Duration CATCH_UP = Duration.ofSeconds(30);
+  private static final String LOST = ": lost";
 
   private final Cluster cluster;
   private final Processes processes;
@@ -22,23 +26,33 @@ final class Audit {
     this.report = report;
   }
 
-  /** Whether all files have all their copies, and these are equal. */
-  boolean copies() throws IOException, InterruptedException {
-    return run("different, being rebuilt", "check");
+  /** Whether all files have all their copies, and these are equal, or the round excuses it. */
+  boolean copies(Round round) throws IOException, InterruptedException {
+    return run("different, being rebuilt", text -> round.excusesLossOf(onlyLost(text)), "check");
+  }
+
+  /** The lost files in the output of {@code check}; empty if it names other trouble too. */
+  private static List<Path> onlyLost(String output) {
+    List<String> problems = output.lines().filter(line -> line.startsWith("/")).toList();
+    return output.endsWith(" with copies")
+            && problems.stream().allMatch(line -> line.endsWith(LOST))
+        ? problems.stream().map(line -> Path.of(line.replace(LOST, ""))).toList()
+        : List.of();
   }
 
   void replicas() throws IOException, InterruptedException {
-    run("DIFFERENT", "meta", "status", "--verify");
+    run("DIFFERENT", text -> false, "meta", "status", "--verify");
   }
 
   void quotas() throws IOException, InterruptedException {
-    run("counted, but|wrong directory|more or less memory", "quota", "check");
+    run("counted, but|wrong directory|more or less memory", text -> false, "quota", "check");
   }
 
   /**
    * @param difference what the command prints if it finds one
+   * @param excused whether a failure with this output is as expected
    */
-  private boolean run(String difference, String... command)
+  private boolean run(String difference, Predicate<String> excused, String... command)
       throws IOException, InterruptedException {
     Commands commands = cluster.commands();
     Object[] arguments = Arrays.copyOf(command, command.length + 1, Object[].class);
@@ -46,7 +60,7 @@ final class Audit {
     long end = System.nanoTime() + commands.patience(CATCH_UP).toNanos();
     while (true) {
       Commands.Result result = commands.regionfs(1, arguments);
-      if (result.isDone()) {
+      if (result.isDone() || excused.test(result.text())) {
         report.passed(String.join(" ", command), result);
         return true;
       }
@@ -56,7 +70,7 @@ final class Audit {
       }
       if (System.nanoTime() - end > 0) {
         processes.dumpThreads();
-        report.late(result.failure());
+        report.late(result.failure() + "\n" + result.text());
         return false;
       }
       Thread.sleep(500);

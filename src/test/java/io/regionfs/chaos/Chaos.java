@@ -72,7 +72,7 @@ public final class Chaos {
       }
     }
     Audit audit = new Audit(cluster, processes, report);
-    audit.copies();
+    audit.copies(round);
     audit.quotas();
     audit.replicas();
     if (report.findings() == 0) { // else the files are evidence

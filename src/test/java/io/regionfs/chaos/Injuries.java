@@ -66,7 +66,7 @@ final class Injuries {
   /** Earlier faults may have cost copies. A file outlives its home only when it has them again. */
   private boolean losePower(Fault fault)
       throws IOException, InterruptedException, TimeoutException {
-    if (!new Audit(cluster, processes, report).copies()) {
+    if (!new Audit(cluster, processes, report).copies(round)) {
       return false;
     }
     int host = Integer.parseInt(fault.target());

@@ -29,6 +29,11 @@ record PowerLoss(int host, long synced, long begin, long off) {
     return calls.stream().map(c -> c.host() == host && c.end() > begin ? c.unknown() : c).toList();
   }
 
+  /** Whether the loss came in the middle of the call. */
+  boolean hasCut(Call call) {
+    return call.host() == host && !call.isDone() && call.start() < off && call.end() > begin;
+  }
+
   /** Changes of a file that were acknowledged when its only memory was gone. */
   List<String> acknowledgedInVain(List<Call> calls) {
     return ofLostFile(calls).stream()

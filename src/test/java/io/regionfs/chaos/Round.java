@@ -253,6 +253,26 @@ final class Round {
     }
   }
 
+  /**
+   * A new file has its name before it has copies. So each call that a loss of power has cut short
+   * may leave one file that is lost, and has never had a size. False for no files.
+   */
+  boolean excusesLossOf(List<Path> files) {
+    long excused = 0;
+    for (Job job : jobs) {
+      long cut =
+          crew.calls(job).stream()
+              .filter(call -> losses.stream().anyMatch(loss -> loss.hasCut(call)))
+              .count();
+      excused +=
+          files.stream()
+              .filter(file -> file.startsWith(job.in(top(1))) && file.toFile().length() == 0)
+              .limit(cut)
+              .count();
+    }
+    return !files.isEmpty() && excused == files.size();
+  }
+
   /** A lost file gives EIO, and never other bytes than were written. */
   private void checkLost(Job job, PowerLoss loss) throws IOException, InterruptedException {
     List<Call> calls = loss.ofLostFile(crew.calls(job));

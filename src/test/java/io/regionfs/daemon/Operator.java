@@ -142,22 +142,45 @@ public final class Operator {
   }
 
   /** As {@code regionfs find --lost}. */
-  boolean isLostAt(NodeHost host, InodeId file) {
+  public boolean isLostAt(NodeHost host, InodeId file) {
     var ask = new FileMessages.FindMissing(host.id().value(), List.of(file.value()));
     return !new MissingFiles(metadata, calls).ask(ask).missing().isEmpty();
   }
 
+  /** Whether {@code regionfs check} calls the file lost. */
+  public boolean isLost(InodeId file) {
+    return compare(file, 0).lost();
+  }
+
+  private FileMessages.Compared compare(InodeId file, long on) {
+    return new RegionReporter(metadata, calls, NodeId.NONE, "")
+        .checkCopies(new FileMessages.Compare(file.value(), on));
+  }
+
   /** As {@code regionfs check}: how many backups of the file differ from their primary. */
   public long differentBackups(InodeId file) {
-    RegionReporter reporter = new RegionReporter(metadata, calls, NodeId.NONE, "");
+
     long different = 0;
     long on = 0;
     do {
-      FileMessages.Compared compared =
-          reporter.checkCopies(new FileMessages.Compare(file.value(), on));
+      FileMessages.Compared compared = compare(file, on);
       different += compared.different();
       on = compared.on();
     } while (on != 0);
     return different;
+  }
+
+  /** All regular files below a directory, as commands find them. */
+  public List<FileMessages.Entry> filesBelow(InodeId directory) {
+    List<FileMessages.Entry> files = new ArrayList<>();
+    var request = new FileMessages.ListDirectories(List.of(directory.value()), 0, List.of());
+    for (FileMessages.Entry entry : tree().list(request).entries()) {
+      if (entry.isFile()) {
+        files.add(entry);
+      } else if (entry.isDirectory()) {
+        files.addAll(filesBelow(new InodeId(entry.inode())));
+      }
+    }
+    return files;
   }
 }

@@ -82,4 +82,22 @@ class LateCallsTest {
     assertThatThrownBy(() -> home.lent().findOrMake(file, version))
         .isInstanceOf(NotPrimaryException.class);
   }
+
+  @Test
+  void anAllowanceWhoseAnswerWasLostIsGivenBack() {
+    var unused = cluster.operator().limitBytes(InodeId.ROOT, 1 << 20);
+    OpenFile open = open(other);
+    new Program(other.node()).write(open, 0, 8, 1, false);
+    Runnable deliver =
+        cluster.network.hold(call -> call.request().getOperation().hasRequestAllowance());
+    other.process().execute(() -> new Program(other.node()).write(open, 8192, 8, 1, false));
+    cluster.pass(Duration.ofMillis(100));
+    other.kill();
+    cluster.pass(Duration.ofSeconds(3));
+
+    deliver.run();
+    cluster.pass(Duration.ofSeconds(30));
+
+    assertThat(cluster.operator().checkQuotas().hosts()).allMatch(host -> host.different() == 0);
+  }
 }

@@ -41,6 +41,63 @@ class NewFileFaultsTest extends WorstMoments {
   }
 
   @Test
+  void checkNamesAFileWhoseMakerLostPowerBeforeItHadACopy() {
+    cluster.addAll(2, AMPLE_BYTES, "dirsync");
+    NodeHost maker = cluster.nodes.get(0);
+    InodeId top = directory(maker.node(), "replicas", "2");
+    Predicate<Network.Call> copy = call -> call.request().getHome().hasMakeCopy();
+    List<Network.Call> sent = cluster.network.record(copy);
+    var unused = cluster.network.drop(copy);
+    maker
+        .process()
+        .execute(
+            () ->
+                maker
+                    .files()
+                    .create(top, NAME, 0666, Program.O_RDWR, Program.CALLER)
+                    .file()
+                    .close());
+    cluster.await(() -> !sent.isEmpty(), () -> "the file gets no copy");
+
+    maker.kill();
+    maker.loseMemory();
+    cluster.awaitLeaseEnd(maker);
+    cluster.startAgain(maker);
+
+    assertThat(cluster.operator().isLost(maker.files().inodeOf(top, NAME))).isTrue();
+  }
+
+  @Test
+  void aFirstWriterThatIsLateFollowsAMoveAlthoughTheFormerHomeHasRestarted()
+      throws InterruptedException {
+    List<NodeHost.Node> nodes = start(3);
+    NodeHost former = cluster.nodes.get(0);
+    InodeId file = makeFile(former.node(), InodeId.ROOT);
+    Program late = new Program(nodes.get(1));
+    Program other = new Program(nodes.get(2));
+    Runnable deliver =
+        cluster.network.drop(
+            call -> call.from().equals(late.node.toString()) && call.request().hasHome());
+    var opening = cluster.inBackground(() -> open(late.node, file));
+    cluster.pass(Duration.ofSeconds(1));
+    try (OpenFile open = open(other.node, file)) {
+      other.write(open, 0, 8, 1, false);
+      var unused = cluster.operator().move(file, former.id(), other.node.toString());
+      assertThat(cluster.consensus.layoutOf(file).home()).isNotEqualTo(former.id());
+      former.kill();
+      cluster.startAgain(former);
+      deliver.run();
+
+      try (OpenFile written = cluster.join(opening)) {
+        late.write(written, 0, 8, 2, false);
+      }
+    }
+    try (OpenFile open = open(other.node, file)) {
+      assertThat(other.read(open, 0, 8)).containsExactly(2);
+    }
+  }
+
+  @Test
   void aFileWithCopiesThatIsRemovedWhileItIsMadeLeavesNothing() throws InterruptedException {
     List<NodeHost.Node> nodes = start(2);
     InodeId top = directory(nodes.get(0), "replicas", "2");
@@ -114,8 +171,9 @@ class NewFileFaultsTest extends WorstMoments {
     cluster.await(() -> !made.isEmpty(), () -> "mknod hangs");
   }
 
-  @Test
-  void aFirstWriterThatIsLateLeavesNoRegionOfADeletedFile() {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aFirstWriterThatIsLateLeavesNoRegionOfADeletedFile(boolean restart) {
     List<NodeHost.Node> nodes = start(2);
     InodeId file = makeFile(nodes.get(0), InodeId.ROOT);
     Runnable deliver = cluster.network.drop(call -> call.request().getHome().hasAttach());
@@ -126,10 +184,16 @@ class NewFileFaultsTest extends WorstMoments {
     Runnable reconnect = cutOffFromService(cluster.nodes.get(1));
     nodes.get(0).files().unlink(InodeId.ROOT, NAME);
     cluster.pass(Duration.ofSeconds(3));
+    NodeHost home = cluster.nodes.get(0);
+    if (restart) {
+      home.kill();
+      home.start();
+      cluster.await(home::isUp, () -> "the home has not started");
+    }
     deliver.run();
     reconnect.run();
     assertThat(cluster.join(failure)).hasMessageContaining("ENOENT");
-    assertThat(nodes.get(0).core().lent().status().regions()).isZero();
+    assertThat(home.lent().status().regions()).isZero();
   }
 
   @ParameterizedTest

@@ -1,11 +1,15 @@
 package io.regionfs.simulation;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.admin.FileMessages;
 import io.regionfs.fs.OpenDirectory;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -250,5 +254,26 @@ final class Programs implements Faults.Losses {
   void check() {
     directories.forEach(Directory::check);
     Objects.requireNonNull(files).shared.compareCopies();
+  }
+
+  /** Without programs, each file is settled and at its hosts, also if its creation has failed. */
+  void checkAtRest() {
+    for (FileMessages.Entry file : cluster.operator().filesBelow(InodeId.ROOT)) {
+      InodeId inode = new InodeId(file.inode());
+      if (!file.mayHaveBytes() || (features.powerLoss() && lacksBackups(inode))) {
+        continue;
+      }
+      for (NodeId host : cluster.consensus.layoutOf(inode).primaries()) {
+        assertThat(cluster.operator().isLostAt(cluster.host(host), inode))
+            .as("%s is lost", file)
+            .isFalse();
+      }
+      assertThat(file.unsettled()).as("nobody settles %s", file).isFalse();
+    }
+  }
+
+  private boolean lacksBackups(InodeId file) {
+    return cluster.consensus.layoutOf(file).parts().stream()
+        .anyMatch(part -> part.inSync().isEmpty());
   }
 }

@@ -78,6 +78,7 @@ final class Simulation {
         () -> cluster.nodes.stream().allMatch(NodeHost::isUp),
         () -> "a node has not started again" + scheduler.stacks());
     awaitPrograms();
+    cluster.eventually(programs::checkAtRest);
     programs.readAll();
     awaitPrograms();
     programs.check();
