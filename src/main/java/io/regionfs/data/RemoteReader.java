@@ -55,9 +55,7 @@ final class RemoteReader {
       if (sameEpoch && (fresh || newEnd <= end)) {
         return (int) (end - offset);
       }
-      if (!sameEpoch) {
-        region.forget(endOf(now), Long.MAX_VALUE);
-      }
+
       word = now;
       fresh = !mayGoOn(now, wantedEnd);
     }

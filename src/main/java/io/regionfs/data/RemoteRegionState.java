@@ -124,8 +124,16 @@ final class RemoteRegionState {
     return sizeWord;
   }
 
+  /**
+   * With a new epoch, the home has withdrawn the exposures at the end of the region. Using one
+   * would break the connection.
+   */
   void sizeWord(long word) {
+    long before = sizeWord;
     sizeWord = word;
+    if (before != UNKNOWN && word != UNKNOWN && Slot.epochOf(before) != Slot.epochOf(word)) {
+      forget(Math.max(0, Math.min(Slot.sizeOf(before), Slot.sizeOf(word)) - 1), Long.MAX_VALUE);
+    }
   }
 
   /** The modification time last seen or written. */

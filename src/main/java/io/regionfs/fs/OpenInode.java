@@ -59,6 +59,9 @@ final class OpenInode {
 
   private volatile boolean joinedWriters;
 
+  /** Whether the last write session began with the creation of the file. */
+  private volatile boolean created;
+
   /** The local opens for writing of which no descriptor was closed yet. */
   private final AtomicInteger activeWriters = new AtomicInteger();
 
@@ -114,6 +117,7 @@ final class OpenInode {
       Attributes told = atService.begin(write);
       if (write) {
         joinedWriters = wrote || (told != null && told.atHome());
+        created = created && told == null;
       }
       if (opens == 0 && !inherited && told != null && told.links() == 0) {
         throw new FsException(Errno.ENOENT, "inode " + id + " has no name any more");
@@ -132,7 +136,7 @@ final class OpenInode {
    * @param ended tells whether another thread may have ended this open at the service since
    * @return false if this entry has been retired: the caller has to use a new one
    */
-  boolean adopt(Attributes created, boolean write, Predicate<InodeId> ended) {
+  boolean adopt(Attributes made, boolean write, Predicate<InodeId> ended) {
     lock.lock();
     try {
       if (retired) {
@@ -141,7 +145,8 @@ final class OpenInode {
       if (ended.test(id)) {
         atService.beginCreatedAndUsed(write);
       } else {
-        atService.beginCreated(created, write);
+        atService.beginCreated(made, write);
+        created = true;
       }
       count(write);
       return true;
@@ -157,7 +162,8 @@ final class OpenInode {
   boolean pin() {
     lock.lock();
     try {
-      if (opens == 0 || region.region() == null || region.isLost()) {
+      boolean idle = opens == 0 && !created && metadata.hasPartialLease(id);
+      if ((opens == 0 && !idle) || region.region() == null || region.isLost()) {
         return false;
       }
       count(false);
@@ -165,6 +171,10 @@ final class OpenInode {
     } finally {
       lock.unlock();
     }
+  }
+
+  boolean isJustCreated() {
+    return created;
   }
 
   boolean isOpen() {

@@ -42,6 +42,7 @@ final class OpenInodes implements AutoCloseable {
   private final TwinEvictor evictor;
   private final CloseQueue closeQueue;
   private final WrittenCloses writtenCloses;
+  private final IdleSessions idleSessions;
   private final SurvivingOpens survivors;
   private final boolean accessTimes;
   private final UnreportedReads reads;
@@ -66,6 +67,7 @@ final class OpenInodes implements AutoCloseable {
     this.survivors = new SurvivingOpens(environment, regions, inode -> release(inode, true));
     this.closeQueue = new CloseQueue(environment, metadata, regions, this::removeIfUnused);
     this.writtenCloses = new WrittenCloses(environment, metadata, closeQueue);
+    this.idleSessions = new IdleSessions(environment, metadata, closeQueue);
     this.reads = new UnreportedReads(environment, metadata, closeQueue::later);
   }
 
@@ -321,7 +323,13 @@ final class OpenInodes implements AutoCloseable {
     closeQueue.drop(removal);
   }
 
-  /** The closes that have not been sent yet. */
+  /** Sends the deferred closes of files that may have lost their names. */
+  void closeChanged() {
+    writtenCloses.sendChanged();
+    idleSessions.endChanged();
+  }
+
+  /** The closes of new files that have not been sent yet. */
   WrittenCloses writtenCloses() {
     return writtenCloses;
   }
@@ -332,6 +340,7 @@ final class OpenInodes implements AutoCloseable {
     closed = true;
     survivors.close();
     closeQueue.stop();
+    idleSessions.close();
     writtenCloses.sendRest();
     for (OpenInode inode : List.copyOf(table.values())) {
       try {
@@ -402,7 +411,13 @@ final class OpenInodes implements AutoCloseable {
   }
 
   private void release(OpenInode inode, boolean write) {
-    if (!inode.leave(write) || closed || !writtenCloses.add(inode)) {
+    boolean last = inode.leave(write);
+    boolean deferred =
+        !closed
+            && (inode.isJustCreated()
+                ? last && writtenCloses.add(inode)
+                : idleSessions.keep(inode, write));
+    if (!deferred) {
       closeQueue.settle(inode);
     }
   }

@@ -244,7 +244,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void unlink(InodeId parent, Name name) {
     inodes.drop(metadata.unlink(parent, name));
-    inodes.writtenCloses().sendChanged(); // so that memory and quota are free
+    inodes.closeChanged(); // so that memory and quota are free
   }
 
   @Override

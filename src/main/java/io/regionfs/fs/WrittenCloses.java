@@ -2,10 +2,10 @@ package io.regionfs.fs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.Metadata;
+import io.regionfs.meta.PartialLeases;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.threads.Environment;
-import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -22,8 +22,6 @@ import java.util.function.Predicate;
  * locks of inodes, and nothing under the monitor.
  */
 final class WrittenCloses {
-  /** Short, because other hosts read without a cache meanwhile. */
-  private static final Duration DELAY = Duration.ofMillis(200);
 
   /** So many closes are sent without further delay. */
   private static final int BATCH = 32;
@@ -65,7 +63,7 @@ final class WrittenCloses {
       scheduled = true;
     }
     if (first) {
-      closeQueue.after(DELAY, this::sendDue);
+      closeQueue.after(PartialLeases.SERIES, this::sendDue);
     }
     if (full) {
       closeQueue.soon(this::sendInBackground);

@@ -68,10 +68,7 @@ final class CachedQueries {
     CachedInode directory = cache.find(parent, Function.identity());
     InodeId child = directory == null ? null : directory.child(name);
     if (child != null) {
-      Attributes known =
-          child.equals(CachedInode.NO_SUCH_NAME)
-              ? null
-              : cache.find(child, CachedInode::attributes);
+      Attributes known = child.equals(CachedInode.NO_SUCH_NAME) ? null : cachedAttributes(child);
       // If the directory was not dropped meanwhile, name and attributes belong together.
       boolean unchanged = cache.find(parent, Function.identity()) == directory;
       if (unchanged && child.equals(CachedInode.NO_SUCH_NAME)) {
@@ -181,8 +178,13 @@ final class CachedQueries {
     return child == null || child.equals(CachedInode.NO_SUCH_NAME) ? null : child;
   }
 
-  Attributes attributes(InodeId inode) {
+  private @Nullable Attributes cachedAttributes(InodeId inode) {
     Attributes known = cache.find(inode, CachedInode::attributes);
+    return known != null ? known : PartialLeases.written(cache, inode);
+  }
+
+  Attributes attributes(InodeId inode) {
+    Attributes known = cachedAttributes(inode);
     if (known != null) {
       return known;
     }

@@ -4,7 +4,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
@@ -13,7 +12,6 @@ import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Commands {
   private static final long REJOIN_PAUSE_MILLIS = 100;
-  private static final long SERIES_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
   private static final int MOST_QUOTA_ATTEMPTS = 100;
 
   private final Environment environment;
@@ -31,12 +29,10 @@ final class Commands {
   private final NodeCache cache;
   private final LeasedOpens leasedOpens;
   private final Requesters requesters = new Requesters();
+  private final OpenSeries series = new OpenSeries();
   private volatile DelegatedDirectories delegated = DelegatedDirectories.NONE;
   private volatile NodeId self = NodeId.NONE;
   private volatile boolean closed;
-
-  /** When the service was last asked for a file that this host writes. */
-  private volatile long lastFileAt;
 
   /** Builds an operation for a node. */
   interface NodeOperation {
@@ -48,7 +44,6 @@ final class Commands {
     this.leasedOpens = leasedOpens;
     this.calls = calls;
     this.cache = cache;
-    this.lastFileAt = environment.nanos() - SERIES_NANOS;
   }
 
   /** Sets the node that this client speaks for. */
@@ -145,14 +140,7 @@ final class Commands {
         request.addForgotten(inode.value());
       }
     }
-    Create create = operation.getCreate();
-    // A file at another host needs the whole lease of its only writer, for the kernel's pages.
-    if (create.getOpenForWrite() && create.getHome() == self.value()) {
-      // The lease delays the close, which pays only if further closes can join it.
-      long now = environment.nanos();
-      request.setPartialLease(now - lastFileAt < SERIES_NANOS);
-      lastFileAt = now;
-    }
+    request.setPartialLease(series.onCommand(operation, self, environment.nanos()));
     Reply reply = command(request);
     if (operation.getCreate().hasHolder() && reply.getErrno() == 0) {
       delegated.onCreated(

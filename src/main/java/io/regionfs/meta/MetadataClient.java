@@ -125,8 +125,7 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public Attributes attributes(InodeId inode) {
-    Attributes written = partial.written(inode);
-    return written != null ? written : queries.attributes(inode);
+    return queries.attributes(inode);
   }
 
   @Override
@@ -172,7 +171,7 @@ public final class MetadataClient implements Metadata {
   public Attributes create(NewInode inode) {
     Reply reply =
         inode.open()
-            ? partial.create(
+            ? partial.open(
                 () ->
                     commands.sendAsMember(
                         node -> Operations.createOpen(inode, node), inode.parent()))
@@ -225,7 +224,10 @@ public final class MetadataClient implements Metadata {
   @Override
   public Attributes open(InodeId inode, boolean write) {
     Reply reply =
-        commands.sendAsMember(node -> Operations.open(inode, node, write), write ? inode : null);
+        partial.open(
+            () ->
+                commands.sendAsMember(
+                    node -> Operations.open(inode, node, write), write ? inode : null));
     if (write) {
       evictions.learn(reply, inode);
     }

@@ -8,6 +8,7 @@ import io.regionfs.metaserver.state.LockRights;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.proto.Attributes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
@@ -150,7 +151,7 @@ final class CacheLeases {
 
     @Nullable PendingChange hold;
 
-    /** The partial lease on the file that the command has made. */
+    /** The partial lease on the file that the command has opened. */
     @Nullable Grant grant;
 
     Call(Request request) {
@@ -422,7 +423,9 @@ final class CacheLeases {
     long written = operation.getOpen().getWrite() ? operation.getOpen().getInode() : 0;
     if (written != 0 && reply.getErrno() == 0 && !inodes.contains(written)) {
       inodes.add(written); // the only writer so far may have a lease
-      inodes.add(PartialLeases.key(written));
+      if (call == null || !call.request.getPartialLease()) { // writers that take turns keep theirs
+        inodes.add(PartialLeases.key(written));
+      }
     }
     int actor = call == null ? 0 : call.request.getNode();
     if (ReadReports.isReport(operation)) {
@@ -449,7 +452,10 @@ final class CacheLeases {
     }
     if (call != null) {
       // A repeated command changes nothing, and its reply may be outdated.
-      if (call.request.getPartialLease() && operation.hasCreate() && changes.count() > 0) {
+      if (call.request.getPartialLease()
+          && (operation.hasCreate()
+              ? changes.count() > 0
+              : written != 0 && isCurrent(reply.getAttributes()))) {
         call.grant = partialGrant(actor, reply.getAttributes().getInode());
       }
       call.hold = hold;
@@ -464,6 +470,16 @@ final class CacheLeases {
         tell(node, outbox -> outbox.tellOfAccess(inode));
       }
     }
+  }
+
+  /** Whether only the open has changed these attributes, and the file has a name. */
+  private boolean isCurrent(Attributes beforeOpen) {
+    Query query = Query.newBuilder().setAttributesOf(beforeOpen.getInode()).build();
+    return beforeOpen.getLinks() > 0
+        && beforeOpen.toBuilder()
+            .setAtHome(true)
+            .build()
+            .equals(replica.read(names -> names.query(query)).getAttributes());
   }
 
   /** None under a quota: the close would be late, and a removed file counts until then. */

@@ -104,6 +104,9 @@ public final class LentMemory implements Regions {
 
   private volatile boolean closed;
 
+  /** An earlier process may have freed memory, and have ended before the service heard of it. */
+  private volatile boolean mayHaveUnreported = true;
+
   private volatile boolean draining;
   private volatile Consumer<Boolean> drainRecord = drained -> {};
   private volatile AppendLog appends = AppendLog.NONE;
@@ -681,6 +684,10 @@ public final class LentMemory implements Regions {
       return;
     }
     host.allowances().limit(version, metadata);
+    if (mayHaveUnreported) {
+      metadata.visitLimited(this::reportIfDifferent);
+      mayHaveUnreported = false;
+    }
     for (InodeId inode : metadata.unsettled()) {
       LentRegion region = regions.get(inode);
       if (region != null) {
@@ -688,6 +695,13 @@ public final class LentMemory implements Regions {
       } else if (!hasBytesOf(inode)) { // else a backup, which reports when it is promoted
         AllowanceService.Allowance unused = metadata.request(inode, 0, 0, 0);
       }
+    }
+  }
+
+  private void reportIfDifferent(InodeId inode, long counted) {
+    LentRegion region = regions.get(inode);
+    if (region != null && region.lentSlot().heldBytes() != counted) {
+      host.allowances().giveBack(region.lentSlot());
     }
   }
 

@@ -83,7 +83,15 @@ final class FileTree {
     } else {
       SharedFile file = scheduler.oneOf(current);
       boolean mayWrite = !file.sealed && !scheduler.oneIn(3);
-      tolerate(program, file, () -> use(program, file, open(program, file, mayWrite), mayWrite));
+      tolerate(
+          program,
+          file,
+          () -> {
+            if (mayWrite && scheduler.oneIn(8)) {
+              openOften(program, file);
+            }
+            use(program, file, open(program, file, mayWrite), mayWrite);
+          });
     }
     List<SharedFile> full = current.stream().filter(file -> file.sealed || file.isFull()).toList();
     if (current.size() > mostFiles || (!full.isEmpty() && scheduler.oneIn(5))) {
@@ -100,6 +108,20 @@ final class FileTree {
       retired.remove(idle);
       readAll(program, idle);
       remove(program, idle);
+    }
+  }
+
+  /** The node then keeps its write session between the opens. */
+  private void openOften(Program program, SharedFile file) throws InterruptedException {
+    for (int i = 0; i < 6; i++) {
+      changeOnce(program, file);
+    }
+  }
+
+  private void changeOnce(Program program, SharedFile file) throws InterruptedException {
+    try (OpenFile opened = open(program, file, true)) {
+      syncIfNeeded(program);
+      file.use(program, opened, true, 0);
     }
   }
 
@@ -135,15 +157,7 @@ final class FileTree {
           .sleep(
               Duration.ofNanos(
                   scheduler.someNanos(Duration.ofNanos(200_000), Duration.ofMillis(30))));
-      tolerate(
-          program,
-          file,
-          () -> {
-            try (OpenFile opened = open(program, file, true)) {
-              syncIfNeeded(program);
-              file.use(program, opened, true, 0);
-            }
-          });
+      tolerate(program, file, () -> changeOnce(program, file));
       readAll(program, file);
     }
   }
