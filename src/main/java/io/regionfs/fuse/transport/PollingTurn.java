@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  *       holder takes the turn away. That thread sleeps on a timer which the holder postpones, so
  *       shorter requests wake nobody.
  *   <li>While requests take long on average and often meet, the holder gives up its turn before it
- *       serves a request. A single program waits for each answer, so its requests do not meet.
+ *       serves a request.
  * </ul>
  *
  * <p>So there is always a thread that receives requests, except for periods of up to twice {@link
@@ -40,7 +40,11 @@ public final class PollingTurn implements AutoCloseable {
   /** The value of {@link #meetings} if every request meets another. */
   private static final int ALWAYS = 1 << 16;
 
-  private static final int OFTEN = ALWAYS / 4;
+  /**
+   * No program waits for RELEASE and FORGET. So up to half of a single program's requests meet
+   * others.
+   */
+  private static final int OFTEN = ALWAYS * 5 / 8;
 
   private final KernelTimer timer = new KernelTimer();
 
