@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import chart
-from rows import HEADLINES, LEFT_OUT, LIMITS, PEERS, SECTIONS, TARGET_IS_TMPFS, Section
+from rows import HEADLINES, LIMITS, PEERS, SECTIONS, TARGET_IS_TMPFS, Section
 
 BEGIN, END = "<!-- figures: written by scripts/bench.d/publish.py -->\n", "<!-- end of figures -->\n"
 # The names of a row's values contain their unit, as in iperf3_MB_per_s. The first that fits counts.
@@ -126,7 +126,7 @@ def arrange(run: Run) -> list[tuple[Section, list[Row]]]:
     rows = {
         section.part: [Row(name, label, run.rows[name]) for name, label in section.labels.items() if name in run.rows]
         for section in SECTIONS}
-    known = LEFT_OUT.union(*(section.labels for section in SECTIONS))
+    known = {name for section in SECTIONS for name in section.labels}
     for name, values in run.rows.items():
         if name not in known:
             part = name.split("_")[0]

@@ -40,7 +40,12 @@ WORKLOADS = {
     "append_sync": "append 5,000 lines with `O_SYNC`",
     "flock": "open, `flock` and close a remote file 2,000 times",
     "transactions": "SQLite, 300 commits to a local database",
-    "watched": "write and rename 1,000 files beside another host's `ls`"}
+    "watched": "write and rename 1,000 files beside another host's `ls`",
+    "turns": "2 hosts take 1,000 turns on one file under `flock`",
+    "rewrite": "rewrite and `chmod` a remote file 1,000 times in a shared directory"}
+
+# Peers may answer a plain append before they have sent it, so the one with O_SYNC counts in its place.
+WITHOUT_TARGET = {"append", "turns", "rewrite"}
 
 SECTIONS = (
     Section("programs", "Programs on another host's files", {
@@ -57,7 +62,7 @@ SECTIONS = (
         "programs_numpy_again": "`import numpy`, second run, s",
         "programs_shared_creates": "2 hosts create files in one directory, per s",
         **{f"programs_{name}": f"{label}, s" for name, label in WORKLOADS.items()},
-        "programs_mean": "the rows from `g++` on, geometric mean of the speeds to the fastest peer",
+        "programs_mean": "16 programs (`g++` to write and rename; appends with `O_SYNC`), geometric mean of the speeds to the fastest peer",
         "programs_tail_home": "appends on the home beside `tail -f`, rate to without it",
         "programs_tail_far": "appends from another host beside `tail -f`, rate to without it"}),
     Section("peers", "Small files and raw transfers", {
@@ -67,8 +72,8 @@ SECTIONS = (
         "tree_list": "`ls -lR` of 1,500 local files, s",
         "tree_grep": "`grep -r` of 1,500 local files, s",
         "tree_remove": "`rm -r` of 1,500 local files, s",
-        **{f"far_{kind}_4k_{count}": f"random remote {kind}s of 4 KiB, {programs}, per s"
-           for kind in ("read", "write") for count, programs in PROGRAMS.items()},
+        **{f"far_{kind}_4k_{count}": f"random remote {text} of 4 KiB, {programs}, per s"
+           for kind, text in (("read", "reads"), ("write", "writes"), ("synced", "`O_SYNC` writes")) for count, programs in PROGRAMS.items()},
         **{f"far_{kind}_1m": f"sequential remote {kind}s, MB/s" for kind in ("read", "write")}},
         "A local file is used on the host that created it, a remote file on the other host."),
     Section("sealed", "Sealed files", {
@@ -84,9 +89,9 @@ SECTIONS = (
         "evict_full_pool": "write files of 1 MiB while all memory is full, rate to an empty directory",
         "evict_full_quota": "write files of 1 MiB while the quota is full, rate to an empty directory"}),
     Section("transfers", "Reading and writing another host's file", {
-        "sequential_read": "sequential remote reads, throughput to `iperf3`",
+        "sequential_read": "sequential remote reads, throughput to a minimal filesystem in C",
         "sequential_read_direct": "the same with `O_DIRECT`",
-        "sequential_write": "sequential remote writes, throughput to `iperf3`",
+        "sequential_write": "sequential remote writes, throughput to that filesystem",
         "random_read_4k": "random remote read of 4 KiB with `O_DIRECT`, time to a local read plus a bare RDMA read",
         "truncate_1TiB": "truncate a file to 1 TiB",
         "idle_node": "memory of an idle node"}),
@@ -168,9 +173,6 @@ SECTIONS = (
             ("read_1m", "reads of 1 MiB, throughput to C"), ("write_1m", "writes of 1 MiB, throughput to C"),
             ("mount", "read of 4 KiB through a mount"), ("mount_soft", "the same over the software device"))}),
 )
-
-# The part 'transfers' has the same figures.
-LEFT_OUT = {"far_read_to_iperf3", "far_write_to_iperf3"}
 
 # Their targets are ratios to tmpfs, not to the best peer.
 TARGET_IS_TMPFS = {"programs_gawk_again", "programs_mapping_again"}

@@ -90,6 +90,22 @@ def lock_often(at: Place) -> None:
             fcntl.flock(file, fcntl.LOCK_EX)
 
 
+def count_in_turn(at: Place) -> None:
+    for i in range(1000):
+        with open((at.one, at.two)[i % 2] / "log", "r+b", buffering=0) as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            file.read(8)  # not checked: some peers answer from a stale cache
+            os.pwrite(file.fileno(), b"%8d" % i, 0)
+
+
+def rewrite_often(at: Place) -> None:
+    for i in range(1000):
+        (at.two / "log").write_text(str(i))
+        (at.two / "log").chmod(0o640 + i % 2)
+        if i % 10 == 0:
+            (at.one / str(i)).mkdir()
+
+
 def commit_rows(at: Place) -> None:
     with closing(sqlite3.connect(at.two / "database", isolation_level=None)) as database:
         database.execute("create table items (value)")
@@ -140,6 +156,8 @@ WORKLOADS = {
     "flock": Workload(lock_often, far("log")),
     "transactions": Workload(commit_rows),
     "watched": Workload(publish_watched),
+    "turns": Workload(count_in_turn, far("log")),
+    "rewrite": Workload(rewrite_often, far("log")),
 }
 
 

@@ -70,10 +70,6 @@ final class RemotePageWriter {
     writer.stamp(transfer);
     transfer.readSlot();
     transfer.execute(end - from);
-    long seen = transfer.slotRead();
-    if (Slot.epochOf(seen) != Slot.epochOf(word)) {
-      transfer.region().forget(Slot.sizeOf(seen), Long.MAX_VALUE);
-    }
-    return seen;
+    return transfer.slotRead();
   }
 }
