@@ -62,7 +62,8 @@ SECTIONS = (
         "programs_numpy_again": "`import numpy`, second run, s",
         "programs_shared_creates": "2 hosts create files in one directory, per s",
         **{f"programs_{name}": f"{label}, s" for name, label in WORKLOADS.items()},
-        "programs_mean": "16 programs (`g++` to write and rename; appends with `O_SYNC`), geometric mean of the speeds to the fastest peer",
+        "programs_mean":
+            "16 programs (`g++` to write and rename; appends with `O_SYNC`), geometric mean of the speeds to the fastest peer",
         "programs_tail_home": "appends on the home beside `tail -f`, rate to without it",
         "programs_tail_far": "appends from another host beside `tail -f`, rate to without it"}),
     Section("peers", "Small files and raw transfers", {
@@ -73,7 +74,8 @@ SECTIONS = (
         "tree_grep": "`grep -r` of 1,500 local files, s",
         "tree_remove": "`rm -r` of 1,500 local files, s",
         **{f"far_{kind}_4k_{count}": f"random remote {text} of 4 KiB, {programs}, per s"
-           for kind, text in (("read", "reads"), ("write", "writes"), ("synced", "`O_SYNC` writes")) for count, programs in PROGRAMS.items()},
+           for kind, text in (("read", "reads"), ("write", "writes"), ("synced", "`O_SYNC` writes"))
+           for count, programs in PROGRAMS.items()},
         **{f"far_{kind}_1m": f"sequential remote {kind}s, MB/s" for kind in ("read", "write")}},
         "A local file is used on the host that created it, a remote file on the other host."),
     Section("sealed", "Sealed files", {

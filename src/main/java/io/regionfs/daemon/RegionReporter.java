@@ -219,7 +219,8 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
       Reply reply =
           call(primary, HomeCall.newBuilder().setInode(inode).setCheckCopies(request.on()));
       if (reply.getErrno() != 0) {
-        if (part.inSync().isEmpty() && bytesAt(part.primary(), new InodeId(inode)) == Bytes.LOST) {
+        if (part.upToDate().stream()
+            .allMatch(host -> bytesAt(host, new InodeId(inode)) == Bytes.LOST)) {
           return new FileMessages.Compared(0, part.wanted(), different, true);
         }
         throw new CommandException(primary.name() + " cannot compare it: " + reply.getDetail());

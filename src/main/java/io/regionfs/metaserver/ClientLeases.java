@@ -5,6 +5,7 @@ import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.EndSessions;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -33,6 +34,9 @@ final class ClientLeases {
   /** Times are those of {@link Term#now}. */
   private final Map<Long, Long> heard = new HashMap<>();
 
+  /** Up to which number the commands of these clients have ended. The log may lag behind this. */
+  private final Map<Long, Long> acknowledged = new HashMap<>();
+
   private final LeaseAlarm alarm;
 
   /** The time from which the silence of a client counts that has not called in this term. */
@@ -49,11 +53,19 @@ final class ClientLeases {
   }
 
   /** Called for each call of the client. */
-  void heard(long client) {
+  void heard(Request request) {
+    long client = request.getClientId();
+    if (request.getAcknowledged() != 0) {
+      acknowledged.merge(client, request.getAcknowledged(), Math::max);
+    }
     long now = term.now();
     if (client != 0 && heard.put(client, now) == null) {
       alarm.watch(now);
     }
+  }
+
+  boolean hasGivenUp(Request command) {
+    return command.getSequence() <= acknowledged.getOrDefault(command.getClientId(), -1L);
   }
 
   /** Ends the sessions of clients that have been silent for longer than the lease. */
@@ -71,6 +83,7 @@ final class ClientLeases {
             .limit(MOST_AT_ONCE)
             .toList();
     heard.values().removeIf(last -> now - last > leaseNanos);
+    acknowledged.keySet().retainAll(heard.keySet());
     Stream.concat(clients.stream(), heard.keySet().stream())
         .mapToLong(client -> heard.getOrDefault(client, start))
         .min()

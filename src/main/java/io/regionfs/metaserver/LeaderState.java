@@ -3,6 +3,7 @@ package io.regionfs.metaserver;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.ReadReports;
 import io.regionfs.metaserver.state.Changes;
+import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.LockCommands;
 import io.regionfs.metaserver.state.LockRights;
 import io.regionfs.metaserver.state.Namespace;
@@ -158,7 +159,7 @@ final class LeaderState {
 
   /** Called for each request. */
   void heard(Request request) {
-    clients.heard(request.getClientId());
+    clients.heard(request);
     acquisitions.used(request);
     if (request.getMembership().hasRenew()) {
       recallDirectoriesIfShort();
@@ -244,6 +245,10 @@ final class LeaderState {
    *     the room first.
    */
   private CompletableFuture<Reply> proposeAllowance(Request request, boolean mayEvict) {
+    if (clients.hasGivenUp(request)) { // a later request may have been answered without the log
+      return CompletableFuture.completedFuture(
+          FixedReplies.refusal(Errno.EIO, "its sender has given the request up"));
+    }
     return proposals
         .propose(request, request.getOperation())
         .thenApply(
@@ -300,7 +305,7 @@ final class LeaderState {
         .thenCompose(sent -> allowances.measured(request, operation))
         .thenCompose(
             measured ->
-                caches.guard(request, operation, () -> proposals.propose(request, measured)))
+                caches.guard(request, operation, () -> proposeUnlessReplaced(request, measured)))
         .thenCompose(
             reply -> {
               if (waitsForReturn(reply)) {
@@ -324,6 +329,14 @@ final class LeaderState {
               }
               return afterRecalls(operation, reply);
             });
+  }
+
+  /** A command may have waited here for longer than its process has lived. */
+  private CompletableFuture<Reply> proposeUnlessReplaced(Request request, Operation operation) {
+    Reply refusal = new ReplacedProcesses(replica).refusal(request);
+    return refusal == null
+        ? proposals.propose(request, operation)
+        : answeredOr(request, late -> CompletableFuture.completedFuture(refusal));
   }
 
   /**

@@ -9,7 +9,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.Attributes;
-import io.regionfs.proto.Close;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
@@ -71,8 +70,8 @@ final class OrphanReconciler implements Passes.Work {
   /** Hosts that have not answered in this pass. */
   private final Set<Integer> silent = new HashSet<>();
 
-  /** Whether this pass has met a file in passthrough. */
-  private boolean metPassthrough;
+  /** Whether this pass has met a file in passthrough, or has got an answer that may be outdated. */
+  private boolean postponed;
 
   private int settled;
   private long nextInode;
@@ -109,10 +108,14 @@ final class OrphanReconciler implements Passes.Work {
     if (operation.getOpen().getWrite()) {
       closed.remove(operation.getOpen().getInode());
     }
-    if (operation.hasClose()) {
-      onClose(operation.getClose());
+    if (operation.hasChangeLayout()) { // the next home may know what the last has lost
+      closed.remove(operation.getChangeLayout().getInode());
+      lookSoonFor(operation.getChangeLayout().getInode());
     }
-    operation.getCloseFiles().getClosesList().forEach(this::onClose);
+    if (operation.hasClose()) {
+      lookSoonFor(operation.getClose().getInode());
+    }
+    operation.getCloseFiles().getClosesList().forEach(close -> lookSoonFor(close.getInode()));
     if (operation.hasEndLapsedWrites() || operation.hasForgetNode()) {
       look();
     }
@@ -128,8 +131,7 @@ final class OrphanReconciler implements Passes.Work {
    * A writer may have got no answer from the home, or have overlapped others. First, other writers
    * may settle the file.
    */
-  private void onClose(Close close) {
-    long file = close.getInode();
+  private void lookSoonFor(long file) {
     if (awaitsSettling(file) && closed.add(file)) {
       term.schedule(
           ATTEMPT,
@@ -156,7 +158,7 @@ final class OrphanReconciler implements Passes.Work {
     pauseMillis = asked ? FIRST_PAUSE_MILLIS : Math.min(pauseMillis * 3 / 2, LONGEST_PAUSE_MILLIS);
 
     silent.clear();
-    metPassthrough = false;
+    postponed = false;
     settled = 0;
     nextInode = 1;
     long last = replica.read(Namespace::lastInode);
@@ -211,7 +213,7 @@ final class OrphanReconciler implements Passes.Work {
       LOG.info("{} files whose writers are gone were settled", settled);
     }
     boolean again =
-        metPassthrough
+        postponed
             || !absentWriters().isEmpty()
             || replica.read(n -> silent.stream().anyMatch(n.nodes()::isLiving));
     return again ? Duration.ofMillis(pauseMillis) : null;
@@ -273,7 +275,7 @@ final class OrphanReconciler implements Passes.Work {
   /** What the home has said; empty if the file cannot be settled by that. */
   private Optional<Settle> firstPart(Reply reply, Attributes file) {
     if (reply.getHome().getDirect()) {
-      metPassthrough = true;
+      postponed = true;
       return Optional.empty();
     }
     boolean unwritten = reply.getHome().hasUnwritten();
@@ -302,6 +304,8 @@ final class OrphanReconciler implements Passes.Work {
           Operation.newBuilder()
               .setSettle(Messages.settle(new InodeId(file.inode()), all))
               .build());
+    } else if (awaitsSettling(file.inode())) {
+      postponed = true;
     }
   }
 

@@ -64,7 +64,9 @@ class ControlCommandTest {
     same(FileMessages.Missing.class, "{'missing':[5]}");
     same(FileMessages.Missing.class, "{'missing':[],'away':'b'}");
     same(FileMessages.Compare.class, "{'inode':5,'on':0}");
-    same(FileMessages.Compared.class, "{'on':0,'missing':1,'different':0}");
+    assertThat(read(FileMessages.Compared.class, "{'on':0,'missing':1,'different':0}"))
+        .isEqualTo(
+            same(FileMessages.Compared.class, "{'on':0,'missing':1,'different':0,'lost':false}"));
   }
 
   @Test

@@ -154,4 +154,24 @@ class CachedLocksTest {
       cluster.join(one);
     }
   }
+
+  @Test
+  void aRequestThatWaitsForTheRightEndsWithItsProcess() {
+    try (OpenFile open = open(locker, file)) {
+      open.lock(lockOf(1), true);
+    }
+    Runnable deliver =
+        cluster.network.hold(call -> call.request().getOperation().hasReturnLockRight());
+    home.process().execute(() -> open(home, file).lock(lockOf(2), true));
+    cluster.pass(Duration.ofMillis(100));
+    home.kill();
+    cluster.startAgain(home);
+
+    try (OpenFile open = new Files(home.files()).open(file, Files.O_WRONLY)) {
+      deliver.run();
+      cluster.pass(Duration.ofSeconds(1));
+
+      assertThat(open.conflicting(lockOf(3))).isNull();
+    }
+  }
 }

@@ -68,6 +68,22 @@ class NewFileFaultsTest extends WorstMoments {
   }
 
   @Test
+  void checkNamesAFileThatHasLostAllItsCopies() {
+    Program writer = new Program(start(2).get(0));
+    InodeId file = makeFile(writer.node, directory(writer.node, "replicas", "2"));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, false);
+    }
+
+    cluster.nodes.forEach(NodeHost::kill);
+    cluster.nodes.forEach(NodeHost::loseMemory);
+    cluster.pass(Duration.ofSeconds(15));
+    cluster.nodes.forEach(cluster::startAgain);
+
+    assertThat(cluster.operator().isLost(file)).isTrue();
+  }
+
+  @Test
   void aFirstWriterThatIsLateFollowsAMoveAlthoughTheFormerHomeHasRestarted()
       throws InterruptedException {
     List<NodeHost.Node> nodes = start(3);

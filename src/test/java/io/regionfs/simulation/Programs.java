@@ -8,8 +8,8 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
-import io.regionfs.model.NodeId;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -256,24 +256,22 @@ final class Programs implements Faults.Losses {
     Objects.requireNonNull(files).shared.compareCopies();
   }
 
-  /** Without programs, each file is settled and at its hosts, also if its creation has failed. */
+  /**
+   * Without programs, each file is settled and at its hosts. A loss of power takes files without
+   * backups, and may take one that was being made. The histories tell if it had bytes.
+   */
   void checkAtRest() {
     for (FileMessages.Entry file : cluster.operator().filesBelow(InodeId.ROOT)) {
       InodeId inode = new InodeId(file.inode());
-      if (!file.mayHaveBytes() || (features.powerLoss() && lacksBackups(inode))) {
-        continue;
+      Layout layout = cluster.consensus.layoutOf(inode);
+      if (layout.primaries().stream()
+          .anyMatch(host -> cluster.operator().isLostAt(cluster.host(host), inode))) {
+        boolean unprotected =
+            file.size() == 0 || layout.parts().stream().anyMatch(part -> part.inSync().isEmpty());
+        assertThat(features.powerLoss() && unprotected).as("%s may be lost", file).isTrue();
+      } else {
+        assertThat(file.unsettled()).as("nobody settles %s", file).isFalse();
       }
-      for (NodeId host : cluster.consensus.layoutOf(inode).primaries()) {
-        assertThat(cluster.operator().isLostAt(cluster.host(host), inode))
-            .as("%s is lost", file)
-            .isFalse();
-      }
-      assertThat(file.unsettled()).as("nobody settles %s", file).isFalse();
     }
-  }
-
-  private boolean lacksBackups(InodeId file) {
-    return cluster.consensus.layoutOf(file).parts().stream()
-        .anyMatch(part -> part.inSync().isEmpty());
   }
 }
