@@ -221,9 +221,9 @@ final class FileTree {
   }
 
   private void onCreated(Program program, SharedFile file, Attributes made) {
-    file.inode = made.inode();
     file.tell(program, "created as " + made.inode() + " " + made.layout().parts());
     syncIfNeeded(program);
+    file.inode = made.inode();
   }
 
   /** Otherwise a loss of power may take a name, or the open that began to fill an empty file. */
