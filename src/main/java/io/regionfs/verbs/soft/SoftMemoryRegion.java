@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  * After {@link #revoke}, no thread accesses the memory any more, and its owner may unmap it.
  */
 final class SoftMemoryRegion extends IbvMr {
-  static final int CHUNK_BYTES = 256 << 10;
+  /** The largest request of the kernel fits, with the other frames of its batch. */
+  static final int CHUNK_BYTES = (1 << 20) + (64 << 10);
 
   private static final int REVOKED = 1 << 31;
 
