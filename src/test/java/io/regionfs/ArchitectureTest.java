@@ -109,7 +109,9 @@ class ArchitectureTest {
                   "posix",
                   "model")),
           Map.entry("daemon", BELOW_PROCESSES),
-          Map.entry("cli", with(BELOW_PROCESSES, "daemon")));
+          Map.entry("csi", Set.of("admin", "posix", "model")),
+          Map.entry("kubernetes", Set.of("csi", "daemon", "admin", "posix", "model")),
+          Map.entry("cli", with(with(with(BELOW_PROCESSES, "daemon"), "csi"), "kubernetes")));
 
   private static Set<String> with(Set<String> packages, String one) {
     return Stream.concat(packages.stream(), Stream.of(one)).collect(Collectors.toUnmodifiableSet());
@@ -190,6 +192,7 @@ class ArchitectureTest {
     onlyIn(
         "netty",
         new String[] {"io.netty.."},
+        "io.regionfs.csi",
         "io.regionfs.auth.tls..",
         "io.regionfs.metaserver.raft..");
     onlyIn(
@@ -198,6 +201,8 @@ class ArchitectureTest {
         "io.regionfs.metaserver",
         "io.regionfs.monitor",
         "io.regionfs.daemon..");
+    onlyIn(
+        "gRPC", new String[] {"io.grpc..", "csi.v1..", "pluginregistration.."}, "io.regionfs.csi");
     onlyIn("Gson", new String[] {"com.google.gson.."}, "io.regionfs.admin");
     onlyIn("JLine", new String[] {"org.jline.."}, "io.regionfs.cli..");
     onlyIn("picocli", new String[] {"picocli.."}, "io.regionfs.cli..");

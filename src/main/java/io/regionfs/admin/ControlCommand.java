@@ -75,6 +75,14 @@ public record ControlCommand<Q, R>(
   public static final ControlCommand<QuotaMessages.SetLimits, QuotaMessages.LimitsSet> QUOTA_SET =
       new ControlCommand<>(
           "quota-set", QuotaMessages.SetLimits.class, QuotaMessages.LimitsSet.class, USUAL);
+
+  /**
+   * Does not wait for the hosts. They need no notice for an empty directory below a quota of
+   * memory.
+   */
+  public static final ControlCommand<QuotaMessages.SetLimits, Empty> QUOTA_COMMIT =
+      new ControlCommand<>("quota-commit", QuotaMessages.SetLimits.class, Empty.class, USUAL);
+
   public static final ControlCommand<Empty, QuotaMessages.Quotas> QUOTA_LIST =
       new ControlCommand<>("quota-list", Empty.class, QuotaMessages.Quotas.class, USUAL);
   public static final ControlCommand<QuotaMessages.Check, QuotaMessages.Checked> QUOTA_CHECK =
@@ -111,6 +119,9 @@ public record ControlCommand<Q, R>(
   public static final ControlCommand<RestartMessages.Restart, Empty> RESTART =
       new ControlCommand<>(
           "restart", RestartMessages.Restart.class, Empty.class, Duration.ofMinutes(2));
+
+  public static final ControlCommand<RestartMessages.HandOver, Empty> HAND_OVER =
+      new ControlCommand<>("hand-over", RestartMessages.HandOver.class, Empty.class, USUAL);
 
   public ControlCommand<Q, R> within(Duration time) {
     return new ControlCommand<>(name, request, reply, time);

@@ -24,4 +24,7 @@ public final class RestartMessages {
    */
   public record Restart(
       List<String> program, List<String> commandLine, @Nullable String javaOptions) {}
+
+  /** As {@link Restart}, for a successor that the caller has started, and that is ready. */
+  public record HandOver(long successor) {}
 }

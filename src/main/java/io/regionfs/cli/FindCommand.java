@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.TreeWalk;
+import io.regionfs.admin.UnreadableFiles;
 import io.regionfs.model.Counts;
 import io.regionfs.model.FileHealth;
 import io.regionfs.posix.Processes;

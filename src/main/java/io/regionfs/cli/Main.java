@@ -71,6 +71,7 @@ public final class Main implements Runnable {
               RestartCommand.class,
               MetaCommand.class,
               SecretCommand.class,
+              CsiCommand.class,
               MountHelperCommand.class,
               AgentCommand.class),
           CommandGroup.of(

@@ -9,8 +9,10 @@ import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.meta.ReplicaAddresses;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.metaserver.MetadataOptions;
+import io.regionfs.model.SocketName;
 import io.regionfs.model.UserInput;
 import io.regionfs.monitor.WebPage;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -89,7 +91,9 @@ final class MetaCommand implements Callable<Integer> {
       names = "--peers",
       paramLabel = "ID=HOST[:PORT]",
       split = ",",
-      description = "All 1, 3 or 5 replicas, including this one. Give each the same list.")
+      description =
+          "All 1, 3 or 5 replicas, including this one. Give each the same list. For a replica whose address changes,"
+              + " write HOST as dns:NAME, here and in --listen and --meta.")
   private List<String> peers = new ArrayList<>();
 
   @Option(
@@ -164,7 +168,7 @@ final class MetaCommand implements Callable<Integer> {
   private boolean inBackground;
 
   @Override
-  public Integer call() throws InterruptedException {
+  public Integer call() throws IOException, InterruptedException {
     MetaOptions options = options();
     Path state = Directories.makePrivate(options.stateDirectory());
     if (foreground || inBackground) {
@@ -184,7 +188,7 @@ final class MetaCommand implements Callable<Integer> {
         out.println("it " + started.remark() + ": see " + statusCommand(options));
       }
       out.flush();
-      warn(OpenPorts.warning(options.listen().getAddress(), fabric.secret()));
+      warn(OpenPorts.warning(SocketName.resolve(options.listen()).getAddress(), fabric.secret()));
       warn(WebPage.warning(options.page()));
     }
     return Main.DONE;
@@ -248,9 +252,7 @@ final class MetaCommand implements Callable<Integer> {
 
   /** An address to listen at, by default at port 7470. */
   private static InetSocketAddress ofService(String text) {
-    InetSocketAddress address = Addresses.listen(text);
-    return address.getPort() != 0
-        ? address
-        : new InetSocketAddress(address.getAddress(), Addresses.DEFAULT_PORT);
+    return Addresses.withDefaultPort(
+        SocketName.named(UserInput.strip(text)).orElseGet(() -> Addresses.listen(text)));
   }
 }

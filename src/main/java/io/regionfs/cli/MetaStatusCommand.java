@@ -95,7 +95,10 @@ final class MetaStatusCommand implements Callable<Integer> {
     return !access.hasSecret()
         && answers.stream()
             .anyMatch(
-                one -> one.reply() != null && !one.address().getAddress().isLoopbackAddress());
+                one ->
+                    one.reply() != null
+                        && (one.address().isUnresolved()
+                            || !one.address().getAddress().isLoopbackAddress()));
   }
 
   private static Map<String, @Nullable Object> report(List<ReplicaCalls.Answer> answers) {

@@ -61,6 +61,8 @@ import picocli.CommandLine.Spec;
       "                       at 'regionfs refresh' (none)",
       "  restart              if the process crashes, start another one: programs",
       "                       see a pause; needs Linux 6.9",
+      "  volumes              for containers: a full quota gives ENOSPC, and only",
+      "                       sealed files get passthrough",
       "  nocache              no page cache for other hosts' files",
       "  [no]passthrough      whether the kernel accesses local files directly",
       "  transport=NAME       how FUSE requests arrive: auto, threads, spin, uring",

@@ -62,7 +62,7 @@ final class Remount {
     return after;
   }
 
-  private static NodeOptions parse(List<String> words) {
+  static NodeOptions parse(List<String> words) {
     CommandLine program =
         Main.commandLine(List.<Class<?>>of(MountCommand.class)).setOverwrittenOptionsAllowed(true);
     MountCommand mount =
@@ -94,6 +94,7 @@ final class Remount {
     fixed.put("allow_other", options.fuseOptions().allowOther());
     fixed.put("transport", flags.transport());
     fixed.put("passthrough", flags.passThrough());
+    fixed.put("volumes", flags.volumes());
     fixed.put(
         "cache or coherent=none",
         List.of(flags.usesPageCache(), flags.coherence() == Coherence.NONE));

@@ -69,7 +69,7 @@ final class ReplicaAccess {
    */
   int use(@Nullable Path mount, Use use) throws IOException, InterruptedException {
     List<InetSocketAddress> addresses = addresses(mount);
-    FabricSelection selection = fabric.choose(Addresses.towards(addresses.get(0)));
+    FabricSelection selection = fabric.choose(Addresses.towards(addresses));
     try (DarpcTransport transport = RpcTransports.over(selection, fabric.secret());
         ReplicaCalls replicas = new ReplicaCalls(transport, addresses)) {
       return use.with(replicas);
@@ -84,7 +84,7 @@ final class ReplicaAccess {
   /** As {@link #use}, for calls that the service answers as a whole. */
   int useMetadata(@Nullable Path mount, MetadataUse use) throws IOException {
     List<InetSocketAddress> addresses = addresses(mount);
-    FabricSelection selection = fabric.choose(Addresses.towards(addresses.get(0)));
+    FabricSelection selection = fabric.choose(Addresses.towards(addresses));
     try (DarpcTransport transport = RpcTransports.over(selection, fabric.secret());
         Replicas replicas = Replicas.at(addresses, transport);
         MetadataClient metadata =

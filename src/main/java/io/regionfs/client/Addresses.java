@@ -25,11 +25,18 @@ public final class Addresses {
 
   private Addresses() {}
 
-  /** HOST[:PORT] of a service, by default port 7470; the host is resolved now. */
+  /** HOST[:PORT] of a service, which is resolved now, or dns:NAME[:PORT]. */
   public static InetSocketAddress service(String text) {
-    InetSocketAddress address = parse(UserInput.strip(text));
-    return address.getPort() != 0
-        ? address
+    String stripped = UserInput.strip(text);
+    return withDefaultPort(SocketName.named(stripped).orElseGet(() -> parse(stripped)));
+  }
+
+  public static InetSocketAddress withDefaultPort(InetSocketAddress address) {
+    if (address.getPort() != 0) {
+      return address;
+    }
+    return address.isUnresolved()
+        ? InetSocketAddress.createUnresolved(address.getHostString(), DEFAULT_PORT)
         : new InetSocketAddress(address.getAddress(), DEFAULT_PORT);
   }
 
@@ -130,10 +137,22 @@ public final class Addresses {
   /** The address of this host at which the peer can reach it. */
   public static InetAddress towards(InetSocketAddress peer) throws IOException {
     try (DatagramSocket socket = new DatagramSocket()) {
-      socket.connect(peer); // sends nothing: it only asks for the route
+      socket.connect(SocketName.resolve(peer)); // sends nothing: it only asks for the route
       return socket.getLocalAddress();
     } catch (IOException | RuntimeException e) {
       throw new IOException("no route to " + text(peer) + ": " + e.getMessage(), e);
+    }
+  }
+
+  /** The same for the first of the replicas that has a route. */
+  public static InetAddress towards(List<InetSocketAddress> replicas) throws IOException {
+    try {
+      return towards(replicas.get(0));
+    } catch (IOException e) {
+      if (replicas.size() == 1) {
+        throw e;
+      }
+      return towards(replicas.subList(1, replicas.size()));
     }
   }
 

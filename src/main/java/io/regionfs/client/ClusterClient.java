@@ -64,7 +64,7 @@ public final class ClusterClient implements AutoCloseable {
   private ClusterClient(ClientOptions options) throws IOException, InterruptedException {
     boolean joined = false;
     try {
-      InetAddress address = Addresses.towards(options.metadata().get(0));
+      InetAddress address = Addresses.towards(options.metadata());
       Transports transports = openTransports(lifetimes, address, options);
       Fabric fabric = transports.fabric();
       ServiceProbe.awaitService(transports.calls(), options.metadata(), SILENCE);

@@ -21,6 +21,7 @@ import io.regionfs.daemon.state.StateLock;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
 import io.regionfs.meta.Replicas;
+import io.regionfs.model.SocketName;
 import io.regionfs.monitor.ActivityReport;
 import io.regionfs.monitor.KnownPeers;
 import io.regionfs.monitor.MetadataReport;
@@ -75,6 +76,7 @@ public final class MetaDaemon implements ServingProcess {
   private volatile @Nullable Parts parts;
   private volatile @Nullable ReplicaIdentity identity;
   private volatile @Nullable MetadataReplica replica;
+  private volatile boolean registered;
   private volatile String remark = "";
   private volatile String fabricWarning = "";
   private volatile @Nullable CommandException failure;
@@ -144,11 +146,12 @@ public final class MetaDaemon implements ServingProcess {
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private synchronized Parts listen() throws IOException {
-    InetSocketAddress address = options.listen();
+    InetSocketAddress address = SocketName.resolve(options.listen());
     lifetimes.add("state lock", StateLock.take(options.stateDirectory()));
     ReplicaIdentity identity =
-        ReplicaIdentity.in(options.stateDirectory(), options.id(), Addresses.text(address));
-    checkAddress(identity);
+        ReplicaIdentity.in(
+            options.stateDirectory(), options.id(), Addresses.text(options.listen()));
+    checkAddress(identity, address);
     ClusterSecret secret = ClusterSecret.in(options.secretFile());
     if (secret.isOfReadOnlyHost()) {
       throw new CommandException(
@@ -166,7 +169,9 @@ public final class MetaDaemon implements ServingProcess {
     DarpcTransport transport = lifetimes.add("calls", RpcTransports.over(selection, secret));
     MeterRegistry registry = new CompositeMeterRegistry();
     if (options.metrics() != null) {
-      registry = lifetimes.add("metrics", MetricsEndpoint.open(options.metrics())).registry();
+      MetricsEndpoint metrics = lifetimes.add("metrics", MetricsEndpoint.open(options.metrics()));
+      metrics.serveReadiness(this::isReady);
+      registry = metrics.registry();
     }
     Map<Integer, RpcClient> replicas = new TreeMap<>();
     options
@@ -226,7 +231,7 @@ public final class MetaDaemon implements ServingProcess {
    * Checks the address: the other replicas know this one by it, and the Raft engine needs the next
    * port.
    */
-  private void checkAddress(ReplicaIdentity identity) throws IOException {
+  private void checkAddress(ReplicaIdentity identity, InetSocketAddress listen) throws IOException {
     String address = Addresses.text(options.listen());
     if (!identity.clusterId().isEmpty() && !identity.address().equals(address)) {
       throw new CommandException(
@@ -238,8 +243,7 @@ public final class MetaDaemon implements ServingProcess {
               + address
               + ": listen there; to move it, remove it and add one under a new number");
     }
-    InetSocketAddress engine =
-        new InetSocketAddress(options.listen().getAddress(), options.listen().getPort() + 1);
+    InetSocketAddress engine = new InetSocketAddress(listen.getAddress(), listen.getPort() + 1);
     if (!Addresses.isFree(engine.getAddress(), engine.getPort())) {
       throw Listening.cannotListen(engine, new BindException("the replicas' own port is in use"));
     }
@@ -282,6 +286,7 @@ public final class MetaDaemon implements ServingProcess {
       if (member != null && running != null) {
         awaitMembership(member, running);
         new ReplicaRegistration(member, List.copyOf(with.replicas().values())).carryOut();
+        registered = true;
         LOG.info("Replica {} is registered", member.id());
       }
     } catch (InterruptedException e) {
@@ -305,6 +310,12 @@ public final class MetaDaemon implements ServingProcess {
     while (!running.isMember(member.id())) {
       TimeUnit.MILLISECONDS.sleep(MEMBERSHIP_MILLIS);
     }
+  }
+
+  /** Whether the service could do without another replica because of this one. */
+  private boolean isReady() {
+    MetadataReplica running = replica;
+    return registered && running != null && running.knowsLeader();
   }
 
   private void fail(CommandException reason) {

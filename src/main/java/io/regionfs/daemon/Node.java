@@ -410,7 +410,7 @@ public final class Node implements ServingProcess {
     if (options.listen() != null) {
       return options.listen().getAddress();
     }
-    return options.metadata().isEmpty() ? null : Addresses.towards(options.metadata().get(0));
+    return options.metadata().isEmpty() ? null : Addresses.towards(options.metadata());
   }
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all

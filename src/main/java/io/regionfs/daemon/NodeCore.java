@@ -257,7 +257,8 @@ public final class NodeCore {
                 flags.coherence(),
                 flags.lifetime(),
                 flags.accessTimes() && !flags.readOnly(),
-                flags.replicas()));
+                flags.replicas(),
+                flags.volumes()));
     session.membership().start(this::load, new Duties());
     home().replicator.inventory().take();
     if (!flags.readOnlyHost()) {

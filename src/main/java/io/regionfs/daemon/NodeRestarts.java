@@ -152,15 +152,31 @@ final class NodeRestarts implements AutoCloseable {
    * @throws CommandException if this process goes on
    */
   ControlCommand.Empty handOver(RestartMessages.Restart request, NodeParts parts) {
+    return handOver(connection -> startSuccessor(request, connection), parts);
+  }
+
+  ControlCommand.Empty handOver(RestartMessages.HandOver request, NodeParts parts) {
+    return handOver(
+        connection ->
+            ProcessHandle.of(request.successor())
+                .orElseThrow(() -> new IOException("the new one has ended")),
+        parts);
+  }
+
+  /** Provides a process that has the connection, and is ready to take over. */
+  private interface Successor {
+    ProcessHandle get(int connection) throws IOException;
+  }
+
+  private ControlCommand.Empty handOver(Successor next, NodeParts parts) {
     if (!handingOver.compareAndSet(false, true)) {
       throw new CommandException("it is being restarted already");
     }
     MountHandover mount = parts.mount().handover();
-    Process successor = null;
+    ProcessHandle successor = null;
     try {
       requirePossible(mount);
-      successor = startSuccessor(request, mount.descriptor());
-      awaitWarm(successor);
+      successor = next.get(mount.descriptor());
       mount.expireCaches();
       mount.pause();
       if (!records.appends().pause(APPENDS)) {
@@ -182,7 +198,7 @@ final class NodeRestarts implements AutoCloseable {
     }
   }
 
-  private Process startSuccessor(RestartMessages.Restart request, int connection)
+  private ProcessHandle startSuccessor(RestartMessages.Restart request, int connection)
       throws IOException {
     List<String> command =
         new Launch(request.program(), launch.inBackground(), launch.waiter())
@@ -196,10 +212,30 @@ final class NodeRestarts implements AutoCloseable {
     if (request.javaOptions() != null) {
       builder.environment().put("REGIONFS_JAVA_OPTS", request.javaOptions());
     }
-    return Descriptors.startWith(builder, connection, STDIN);
+    String logs =
+        launch.inBackground()
+            ? "see the logs in " + options.stateDirectory()
+            : "see the output of the mount";
+    return startWarm(builder, connection, logs).toHandle();
   }
 
-  private void awaitWarm(Process successor) throws IOException {
+  /**
+   * Starts a successor, and returns when it is ready to take over.
+   *
+   * @param logs tells the user where to find the reason of a failure
+   */
+  static Process startWarm(ProcessBuilder builder, int connection, String logs) throws IOException {
+    Process successor = Descriptors.startWith(builder, connection, STDIN);
+    try {
+      awaitWarm(successor, logs);
+      return successor;
+    } catch (IOException e) {
+      successor.destroyForcibly();
+      throw e;
+    }
+  }
+
+  private static void awaitWarm(Process successor, String logs) throws IOException {
     CompletableFuture<Boolean> warm = new CompletableFuture<>();
     var unused =
         warm.completeOnTimeout(false, Watchdog.PATIENCE.toSeconds(), TimeUnit.SECONDS)
@@ -209,10 +245,7 @@ final class NodeRestarts implements AutoCloseable {
                     successor.destroyForcibly();
                   }
                 });
-    String reason =
-        launch.inBackground()
-            ? "see the logs in " + options.stateDirectory()
-            : "see the output of the mount";
+    String reason = logs;
     try (BufferedReader said = successor.inputReader(StandardCharsets.UTF_8)) {
       for (String line = said.readLine(); line != null; line = said.readLine()) {
         if (line.equals(Launch.WARM) && warm.complete(true)) {
@@ -231,7 +264,7 @@ final class NodeRestarts implements AutoCloseable {
   }
 
   /** If the successor fails from here on, the watchdog starts one with the present options. */
-  private synchronized void leaveTo(Process successor, NodeParts parts) throws IOException {
+  private synchronized void leaveTo(ProcessHandle successor, NodeParts parts) throws IOException {
     if (ending || !successor.isAlive()) {
       throw new IOException(ending ? "it is being unmounted" : "the new one has ended");
     }

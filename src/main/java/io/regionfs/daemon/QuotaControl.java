@@ -1,6 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.QuotaLimits;
@@ -49,6 +50,12 @@ record QuotaControl(
   }
 
   QuotaMessages.LimitsSet set(QuotaMessages.SetLimits request) {
+    var unused = commit(request);
+    boolean needsNodes = request.user() != null || request.maxBytes() != null;
+    return new QuotaMessages.LimitsSet(needsNodes ? awaitNodes() : List.of());
+  }
+
+  ControlCommand.Empty commit(QuotaMessages.SetLimits request) {
     Long user = request.user();
     Long inode = request.inode();
     if ((user == null) == (inode == null)) {
@@ -60,8 +67,7 @@ record QuotaControl(
             user == null ? 0 : user.intValue(),
             request.maxFiles(),
             request.maxBytes()));
-    boolean needsNodes = user != null || request.maxBytes() != null;
-    return new QuotaMessages.LimitsSet(needsNodes ? awaitNodes() : List.of());
+    return new ControlCommand.Empty();
   }
 
   private List<String> awaitNodes() {

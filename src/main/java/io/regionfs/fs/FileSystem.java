@@ -7,6 +7,7 @@ import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -170,6 +171,11 @@ public interface FileSystem {
    * before the files are closed that programs still have open.
    */
   default void passThroughUsable(boolean usable) {}
+
+  /** What programs get for EDQUOT. */
+  default Errno quotaError() {
+    return Errno.EDQUOT;
+  }
 
   /**
    * Whether the kernel should cache the file's bytes under a lease. It should not if they are at

@@ -12,6 +12,8 @@ package io.regionfs.fs;
  * @param accessTimes whether reading moves a file's access time
  * @param replicas on how many hosts the bytes of files are that are made here, unless their
  *     directory says something else
+ * @param volumes whether a full quota is ENOSPC, and only sealed files are passed through. With
+ *     passthrough, the writer's cgroup would be charged for a file's memory
  * @param twinBytes upper limit for the memory of twins, of all files together
  */
 public record FsOptions(
@@ -21,7 +23,8 @@ public record FsOptions(
     long twinBytes,
     Lifetime lifetime,
     boolean accessTimes,
-    int replicas) {
+    int replicas,
+    boolean volumes) {
   private static final long TWIN_BYTES = 256L << 20;
 
   public FsOptions(String fabric, boolean passThrough) {
@@ -34,7 +37,7 @@ public record FsOptions(
       Coherence coherence,
       Lifetime lifetime,
       boolean accessTimes) {
-    this(fabric, passThrough, coherence, lifetime, accessTimes, 1);
+    this(fabric, passThrough, coherence, lifetime, accessTimes, 1, false);
   }
 
   public FsOptions(
@@ -43,7 +46,8 @@ public record FsOptions(
       Coherence coherence,
       Lifetime lifetime,
       boolean accessTimes,
-      int replicas) {
-    this(fabric, passThrough, coherence, TWIN_BYTES, lifetime, accessTimes, replicas);
+      int replicas,
+      boolean volumes) {
+    this(fabric, passThrough, coherence, TWIN_BYTES, lifetime, accessTimes, replicas, volumes);
   }
 }

@@ -32,19 +32,18 @@ final class PassthroughPolicy {
   private final Environment environment;
   private final NodeId self;
   private final boolean wanted;
+  private final boolean onlySealed;
   private final AtomicInteger uncounted = new AtomicInteger();
   private volatile boolean usable;
   private volatile boolean wasFull;
   private volatile long fullAt;
   private volatile long warnedAt;
 
-  /**
-   * @param wanted whether the node's options allow it
-   */
-  PassthroughPolicy(Environment environment, NodeId self, boolean wanted) {
+  PassthroughPolicy(Environment environment, NodeId self, FsOptions options) {
     this.environment = environment;
     this.self = self;
-    this.wanted = wanted;
+    this.wanted = options.passThrough();
+    this.onlySealed = options.volumes();
     this.warnedAt = environment.nanos() - WARNING_PAUSE_NANOS;
   }
 
@@ -78,7 +77,7 @@ final class PassthroughPolicy {
    */
   boolean allows(NodeId home, boolean write, boolean hasRoomToGrow) {
     boolean full = !hasRoomToGrow || (wasFull && environment.nanos() - fullAt < FULL_NANOS);
-    return wanted && usable && home.equals(self) && !(write && full);
+    return wanted && !onlySealed && usable && home.equals(self) && !(write && full);
   }
 
   /** A sealed file may have a cached replica here, whatever its home is. */

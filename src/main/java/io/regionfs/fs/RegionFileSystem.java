@@ -47,6 +47,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private final Regions regions;
   private final NodeId self;
   private final PassthroughPolicy policy;
+  private final Errno quotaError;
   private final OpenInodes inodes;
   private final EmptyFiles emptyFiles;
   private final FileAttributes attributes;
@@ -89,7 +90,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.regions = regions;
     this.self = self;
     this.directories = new KnownDirectories(environment);
-    this.policy = new PassthroughPolicy(environment, self, options.passThrough());
+    this.policy = new PassthroughPolicy(environment, self, options);
+    this.quotaError = options.volumes() ? Errno.ENOSPC : Errno.EDQUOT;
     this.coherence = options.coherence();
     this.evictor = new TwinEvictor(environment, options.twinBytes());
     this.inodes =
@@ -574,6 +576,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public boolean killsPrivileges() {
     return true;
+  }
+
+  @Override
+  public Errno quotaError() {
+    return quotaError;
   }
 
   @Override

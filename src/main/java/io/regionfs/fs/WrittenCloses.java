@@ -17,9 +17,9 @@ import java.util.function.Predicate;
  * one command. Until then their write sessions last, so every host gets size and times from the
  * home, and none gets a lease.
  *
- * <p>A close waits only while this node has the partial lease that came with the file. So nobody
- * else has written the file, and it has its name. Thread-safe; {@link #sending} is taken before the
- * locks of inodes, and nothing under the monitor.
+ * <p>A close waits only while this node has the partial lease that came with the file. So the file
+ * has its name. Thread-safe; {@link #sending} is taken before the locks of inodes, and nothing
+ * under the monitor.
  */
 final class WrittenCloses {
 

@@ -135,13 +135,21 @@ final class Dispatcher implements AutoCloseable {
         out.error(Errno.EIO);
       }
     } catch (FsException e) {
-      // After EINTR the program would repeat what may have been done.
-      refuse(out, opcode, e.errno() == Errno.EINTR && mayHaveChanged(in) ? Errno.EIO : e.errno());
+      refuse(out, opcode, forProgram(e.errno(), in));
       LOG.debug("Opcode {} on inode {}: {}", opcode, in.node(), e.getMessage());
     } catch (Throwable e) {
       refuse(out, opcode, Errno.EIO); // before logging, which also fails if there is no memory
       LOG.error("Opcode {} on inode {} failed: EIO", opcode, in.node(), e);
     }
+  }
+
+  private Errno forProgram(Errno errno, Request in) {
+    return switch (errno) {
+      // After EINTR the program would repeat what may have been done.
+      case EINTR -> mayHaveChanged(in) ? Errno.EIO : errno;
+      case EDQUOT -> fileSystem.quotaError();
+      default -> errno;
+    };
   }
 
   private void serveAgain(

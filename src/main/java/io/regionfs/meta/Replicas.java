@@ -2,6 +2,7 @@ package io.regionfs.meta;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.FsException;
+import io.regionfs.model.SocketName;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcTransport;
 import java.net.InetSocketAddress;
@@ -107,7 +108,7 @@ public final class Replicas implements AutoCloseable {
       return null;
     }
     try {
-      return find(Messages.address(address));
+      return find(SocketName.named(address).orElseGet(() -> Messages.address(address)));
     } catch (FsException e) {
       LOG.warn("A replica of the metadata service named a leader without an address", e);
       return null;

@@ -16,6 +16,7 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.BooleanSupplier;
 
 /**
  * Serves the metrics of this process for Prometheus at {@code /metrics}. Everybody who can reach
@@ -66,6 +67,18 @@ public final class MetricsEndpoint implements AutoCloseable {
   /** The registry for the metrics of this process. */
   public MeterRegistry registry() {
     return registry;
+  }
+
+  /** Adds {@code /ready}, for probes. */
+  public void serveReadiness(BooleanSupplier ready) {
+    server.createContext(
+        "/ready",
+        exchange -> {
+          try (exchange) {
+            boolean now = ready.getAsBoolean();
+            reply(exchange, now ? 200 : 503, TEXT, now ? "ready\n" : "not ready\n");
+          }
+        });
   }
 
   public InetSocketAddress address() {

@@ -9,6 +9,8 @@ public final class Descriptors {
   private static final int RLIMIT_NOFILE = 7;
   private static final long SYS_DUP3 = Architecture.choose(292, 24);
   private static final long SYS_CLOSE_RANGE = 436;
+  private static final long SYS_PIDFD_OPEN = 434;
+  private static final long SYS_PIDFD_GETFD = 438;
   private static final long CLOSE_RANGE_UNSHARE = 2;
   private static final long LAST = 0xffffffffL;
   private static final int F_SETFD = 2;
@@ -71,6 +73,23 @@ public final class Descriptors {
     move(nothing, STDIN);
     LibC.INSTANCE.close(nothing);
     return taken;
+  }
+
+  /** Duplicates a descriptor of another process, which takes the right to trace it. */
+  public static int copyFrom(long process, int descriptor) throws IOException {
+    long handle = LibC.INSTANCE.syscall(SYS_PIDFD_OPEN, process, 0, 0, 0, 0, 0);
+    if (handle < 0) {
+      throw FilesAt.failure();
+    }
+    try {
+      long copy = LibC.INSTANCE.syscall(SYS_PIDFD_GETFD, handle, descriptor, 0, 0, 0, 0);
+      if (copy < 0) {
+        throw FilesAt.failure();
+      }
+      return (int) copy;
+    } finally {
+      LibC.INSTANCE.close((int) handle);
+    }
   }
 
   private static int duplicate(int descriptor) throws IOException {

@@ -118,7 +118,7 @@ public final class FilesAt {
     return new SystemCallException(errno, CALLS.strerror(errno));
   }
 
-  private static long checked(long result) throws SystemCallException {
+  static long checked(long result) throws SystemCallException {
     if (result < 0) {
       throw failure();
     }

@@ -7,15 +7,10 @@ import java.nio.file.Path;
  * Replaces a mount by another one, so that no program ever sees the directory beneath. Since Linux
  * 6.5, the new mount is put beneath the old one, and then the old one is unmounted. Before Linux
  * 6.5, the new mount covers the old one. The old one then stays until the new one has been
- * unmounted. Source: move_mount(2), open_tree(2), mount(2).
+ * unmounted. Source: move_mount(2), mount(2).
  */
 public final class MountReplacement {
   private static final LibC C = LibC.INSTANCE;
-  private static final int OPEN_TREE = 428;
-  private static final int MOVE_MOUNT = 429;
-  private static final int CURRENT_DIRECTORY = -100;
-  private static final int CLONE = 1;
-  private static final int EMPTY_PATH = 4;
   private static final int BENEATH = 0x200;
 
   private MountReplacement() {}
@@ -35,21 +30,11 @@ public final class MountReplacement {
 
   /** Returns false if this kernel cannot do it. */
   private static boolean putBeneath(Path aside, Path place) {
-    long from = Memory.allocateText(aside.toString());
-    long to = Memory.allocateText(place.toString());
-    long empty = Memory.allocateText("");
-    int tree = (int) C.syscall(OPEN_TREE, CURRENT_DIRECTORY, from, CLONE | LibC.O_CLOEXEC, 0, 0, 0);
-    try {
-      return tree >= 0
-          && C.syscall(MOVE_MOUNT, tree, empty, CURRENT_DIRECTORY, to, EMPTY_PATH | BENEATH, 0)
-              == 0;
-    } finally {
-      if (tree >= 0) {
-        C.close(tree);
-      }
-      Memory.free(from);
-      Memory.free(to);
-      Memory.free(empty);
+    try (BindMount copy = BindMount.of(FilesAt.AT_FDCWD, aside.toString())) {
+      copy.attach(place, BENEATH);
+      return true;
+    } catch (SystemCallException e) {
+      return false;
     }
   }
 

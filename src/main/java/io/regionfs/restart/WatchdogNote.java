@@ -1,5 +1,6 @@
 package io.regionfs.restart;
 
+import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -14,22 +15,27 @@ import java.util.List;
  *
  * @param watchdog 0: it has ended the connection
  * @param node that serves the mount, or is starting to
+ * @param waiter that stands for the mount in the foreground; 0: there is none
  * @param reason why the last node could not start, or why the connection was ended; may be empty
  */
-public record WatchdogNote(long watchdog, long node, String reason) {
-  private static final WatchdogNote NONE = new WatchdogNote(0, 0, "");
+public record WatchdogNote(long watchdog, long node, long waiter, String reason) {
+  private static final WatchdogNote NONE = new WatchdogNote(0, 0, 0, "");
   private static final int SIGTERM = 15;
+
+  /** The descriptor in which holder.sh keeps the connection. */
+  private static final int CONNECTION = 3;
 
   /** All components are empty if there is no note. */
   public static WatchdogNote read(Path file) {
     try {
       List<String> lines = Files.readAllLines(file);
       String[] words = lines.isEmpty() ? new String[0] : lines.get(0).split(" ", -1);
-      return words.length < 2
+      return words.length < 3
           ? NONE
           : new WatchdogNote(
               Long.parseLong(words[0]),
               Long.parseLong(words[1]),
+              Long.parseLong(words[2]),
               lines.size() < 2 ? "" : lines.get(lines.size() - 1));
     } catch (IOException | NumberFormatException e) {
       return NONE;
@@ -61,5 +67,10 @@ public record WatchdogNote(long watchdog, long node, String reason) {
     if (isHeld()) {
       LibC.INSTANCE.kill((int) watchdog, SIGTERM);
     }
+  }
+
+  /** Returns a descriptor of the connection that the watchdog holds. The caller closes it. */
+  public int copyConnection() throws IOException {
+    return Descriptors.copyFrom(watchdog, CONNECTION);
   }
 }

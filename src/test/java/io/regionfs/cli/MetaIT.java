@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.admin.Json;
 import io.regionfs.testing.Polling;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -147,6 +149,43 @@ class MetaIT {
     Shell.Result inUse = start(2, peers);
     assertThat(inUse.exit()).isEqualTo(1);
     assertThat(inUse.err()).contains("in use by process").hasLineCount(1);
+  }
+
+  @Test
+  void replicasThatAreKnownByNameComeBackAtOtherAddresses() throws Exception {
+    assumeThat(FabricUnderTest.address()).as("several addresses for the device").startsWith("127.");
+    Path hosts = directory.resolve("hosts");
+    Shell named = new Shell(Map.of("REGIONFS_JAVA_OPTS", "-Djdk.net.hosts.file=" + hosts));
+    IntFunction<String> name = id -> "dns:replica-" + id + ":" + ports.get(id);
+    String peers = "1=%s,2=%s,3=%s".formatted(name.apply(1), name.apply(2), name.apply(3));
+    for (int first = 1; first <= 2; first++) { // the second time, replica 1 runs on
+      Files.writeString(hosts, "127.0.0.1 replica-1\n127.0.0." + first + " replica-2 replica-3\n");
+      for (int id = first; id <= 3; id++) {
+        kill(id);
+        named
+            .regionfs(
+                "meta",
+                "--id",
+                id,
+                "--peers",
+                peers,
+                "--listen",
+                name.apply(id),
+                "--state-dir",
+                state(id),
+                FabricUnderTest.option())
+            .succeeded();
+      }
+      for (int id = 1; id <= 3; id++) {
+        awaitRegistered(id);
+      }
+    }
+    String service = "--meta=dns:unknown," + name.apply(1);
+    Polling.awaitPassed(() -> named.regionfs("meta", "transfer", 1, service).succeeded());
+    Polling.awaitPassed(
+        () ->
+            assertThat(named.regionfs("meta", "status", "--verify", "--meta", name.apply(2)).out())
+                .contains("3 replicas are equal", name.apply(3)));
   }
 
   @Test

@@ -67,7 +67,7 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
         service.metadata(number),
         regions,
         service.id(number),
-        new FsOptions("none", true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1),
+        new FsOptions("none", true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1, false),
         EndlessLease.HELD);
   }
 

@@ -19,7 +19,8 @@ class OpenInodesTest {
         TwinEvictor evictor = new TwinEvictor(SystemEnvironment.ofProcess(), 1 << 20)) {
       WatchedMetadata watched = new WatchedMetadata(service.metadata(1));
       PassthroughPolicy policy =
-          new PassthroughPolicy(SystemEnvironment.ofProcess(), service.id(1), false);
+          new PassthroughPolicy(
+              SystemEnvironment.ofProcess(), service.id(1), new FsOptions("none", false));
       InodeId removed = new InodeId(77);
       try (var opens =
           new OpenInodes(

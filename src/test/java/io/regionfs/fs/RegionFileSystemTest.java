@@ -60,7 +60,7 @@ class RegionFileSystemTest extends SharedPagesContract {
     service = new TestService();
     watched = new WatchedMetadata(service.metadata(1));
     FsOptions options =
-        new FsOptions("by hand", true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1);
+        new FsOptions("by hand", true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1, false);
     one =
         new RegionFileSystem(
             timers, watched.metadata(), regions, service.id(1), options, EndlessLease.HELD);

@@ -107,7 +107,14 @@ class RemoteFileSystemTest {
                     remote.environment(), service.id(number), memory, remote, metadata),
                 service.id(number),
                 new FsOptions(
-                    fabric.description(), true, Coherence.OPEN, TWIN_BYTES, Lifetime.FILE, true, 1),
+                    fabric.description(),
+                    true,
+                    Coherence.OPEN,
+                    TWIN_BYTES,
+                    Lifetime.FILE,
+                    true,
+                    1,
+                    false),
                 EndlessLease.HELD);
       }
 

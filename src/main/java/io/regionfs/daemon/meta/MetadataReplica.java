@@ -143,6 +143,10 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
     return log.status().getVotersList().stream().anyMatch(voter -> voter.getId() == id);
   }
 
+  public boolean knowsLeader() {
+    return log.status().getLeader() != 0;
+  }
+
   long inodes() {
     return replica.read(namespace -> namespace.inodes().count());
   }

@@ -86,7 +86,7 @@ public record ReplicaAddresses(TreeMap<Integer, InetSocketAddress> addresses) {
     }
     int id = id(text.substring(0, equals).strip());
     InetSocketAddress address = Addresses.service(text.substring(equals + 1).strip());
-    if (address.getAddress().isAnyLocalAddress()) {
+    if (!address.isUnresolved() && address.getAddress().isAnyLocalAddress()) {
       throw new IllegalArgumentException(
           "'" + text + "': give the address that the other replicas and the hosts reach");
     }

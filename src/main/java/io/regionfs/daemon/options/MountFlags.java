@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
  * @param replicas on how many hosts the bytes of files are that are made through this mount, unless
  *     their directory says something else
  * @param restart whether another process takes over the mount if its node ends unexpectedly
+ * @param volumes whether containers get directories as their volumes
  * @param kernel options for the kernel or libfuse: nosuid, suid, nonempty, fsname=SOURCE …
  */
 public record MountFlags(
@@ -49,6 +50,7 @@ public record MountFlags(
     boolean accessTimes,
     int replicas,
     boolean restart,
+    boolean volumes,
     List<String> kernel) {
   private static final boolean PASS_THROUGH = true;
   public static final MountFlags NONE =
@@ -66,6 +68,7 @@ public record MountFlags(
           false,
           true,
           1,
+          false,
           false,
           List.of());
   private static final Duration SOFT = Duration.ofSeconds(30);
@@ -111,6 +114,7 @@ public record MountFlags(
     boolean accessTimes = true;
     int replicas = 1;
     boolean restart = false;
+    boolean volumes = false;
     Set<String> kernel = new LinkedHashSet<>();
     for (String option : MountWords.split(options)) {
       String name = option.split("=", 2)[0].replace('-', '_');
@@ -131,6 +135,8 @@ public record MountFlags(
         replicas = UserInput.replicas(MountWords.value(option));
       } else if (name.equals("restart") || name.equals("norestart")) {
         restart = name.equals("restart") == isOn(name, option);
+      } else if (name.equals("volumes")) {
+        volumes = isOn(name, option);
       } else if (name.equals("soft")) {
         soft = isOn(name, option);
       } else if (option.startsWith("timeout=")) {
@@ -159,7 +165,7 @@ public record MountFlags(
                 + "' (known: allow_other, ro, soft, timeout=SECONDS, transport=NAME, passthrough,"
                 + " nopassthrough, nocache, coherent=open|notify|none, lifetime=file|owner, sync,"
                 + " dirsync, squash=root|none, read_only_host, noatime, replicas=1|2|3, suid, dev,"
-                + " noexec, nonempty, restart, what only mount(8) uses, and the long options of 'regionfs"
+                + " noexec, nonempty, restart, volumes, what only mount(8) uses, and the long options of 'regionfs"
                 + " mount' as memory=4G)");
       }
     }
@@ -179,6 +185,7 @@ public record MountFlags(
         accessTimes,
         replicas,
         restart,
+        volumes,
         List.copyOf(kernel));
   }
 
@@ -250,6 +257,9 @@ public record MountFlags(
     }
     if (restart) {
       words.add("restart");
+    }
+    if (volumes) {
+      words.add("volumes");
     }
     if (dirsync) {
       words.add("dirsync");

@@ -122,6 +122,10 @@ public final class Discarding {
             && (identity() != null || StateLock.isIn(state)));
   }
 
+  public static boolean isOfNode(Path stateDirectory) {
+    return new Discarding(stateDirectory).isOfNode();
+  }
+
   /** Null if the identity is missing or damaged. */
   private @Nullable Identity identity() {
     try {

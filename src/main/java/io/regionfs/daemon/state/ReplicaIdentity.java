@@ -2,6 +2,7 @@ package io.regionfs.daemon.state;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.metaserver.raft.LogDirectory;
+import io.regionfs.model.SocketName;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -27,7 +28,11 @@ public record ReplicaIdentity(
   /** The subdirectory for the log. */
   public static final String LOG = "log";
 
-  private static final String ADDRESS = "(\\d+(\\.\\d+){3}|\\[[0-9a-f:]+(%[^\\],]+)?]):\\d+";
+  private static final String ADDRESS =
+      "(\\d+(\\.\\d+){3}|\\[[0-9a-f:]+(%[^\\],]+)?]|"
+          + SocketName.BY_NAME
+          + SocketName.HOST_NAME
+          + "):\\d+";
   private static final String CURE =
       "restore it from a copy; if other replicas have the data, remove this one (regionfs meta"
           + " remove), and add one under a new number with an empty state directory";

@@ -34,20 +34,21 @@ final class PeerNames {
   }
 
   static PeerId peer(int id, InetSocketAddress calls) {
-    return new PeerId(
-        SocketName.of(calls.getAddress()), calls.getPort() + RaftOptions.ENGINE_PORT_OFFSET, id);
+    String host = calls.isUnresolved() ? calls.getHostString() : SocketName.of(calls.getAddress());
+    return new PeerId(host, calls.getPort() + RaftOptions.ENGINE_PORT_OFFSET, id);
   }
 
   static int id(PeerId peer) {
     return peer.getIdx();
   }
 
-  /** The address where a replica answers calls, IP:PORT. */
+  /** The address where a replica answers calls, as a {@link SocketName}. */
   static String address(PeerId peer, RaftOptions options) {
     if (peer.getEndpoint().equals(NOWHERE.getEndpoint())) {
       return text(ownAddress(options));
     }
-    return peer.getIp() + ":" + (peer.getPort() - RaftOptions.ENGINE_PORT_OFFSET);
+    String prefix = peer.getIp().matches(SocketName.HOST_NAME) ? SocketName.BY_NAME : "";
+    return prefix + peer.getIp() + ":" + (peer.getPort() - RaftOptions.ENGINE_PORT_OFFSET);
   }
 
   private static String text(InetSocketAddress address) {

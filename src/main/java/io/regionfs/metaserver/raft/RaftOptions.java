@@ -84,7 +84,7 @@ public record RaftOptions(
   }
 
   private static void check(InetSocketAddress address) {
-    if (address.isUnresolved() || address.getAddress().isAnyLocalAddress()) {
+    if (!address.isUnresolved() && address.getAddress().isAnyLocalAddress()) {
       throw new IllegalArgumentException("a replica needs an address others reach: " + address);
     }
     if (address.getPort() < 1 || address.getPort() + ENGINE_PORT_OFFSET > MAX_PORT) {

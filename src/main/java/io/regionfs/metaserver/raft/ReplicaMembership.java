@@ -9,6 +9,7 @@ import io.regionfs.metaserver.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.raft.RaftOptions.Role;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.Release;
+import io.regionfs.model.SocketName;
 import io.regionfs.proto.AdministrationReply;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -90,7 +91,7 @@ final class ReplicaMembership {
   CompletableFuture<Void> add(int id, String address) {
     PeerId added;
     try {
-      added = PeerNames.peer(id, parse(address));
+      added = PeerNames.peer(id, SocketName.named(address).orElseGet(() -> parse(address)));
     } catch (IllegalArgumentException e) {
       return CompletableFuture.failedFuture(e);
     }

@@ -1,6 +1,7 @@
 package io.regionfs.rpc.darpc;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.SocketName;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.LargeCalls;
@@ -107,9 +108,9 @@ final class DarpcClient implements RpcClient {
   private void connect(CompletableFuture<ClientConnection> attempt) {
     ClientConnection made;
     try {
-      DarpcTransport.requireResolved(peer);
+      InetSocketAddress address = SocketName.resolve(peer);
       made = transport.newConnection();
-      made.connect(transport.source(), peer, toReadOnlyHost);
+      made.connect(transport.source(), address, toReadOnlyHost);
       LOG.debug("connected to {}", peer);
     } catch (IOException | InterruptedException | RuntimeException | OutOfMemoryError e) {
       LOG.debug("cannot connect to {}: {}", peer, e.toString());

@@ -153,7 +153,7 @@ public final class DarpcTransport implements RpcTransport {
     return server;
   }
 
-  static void requireResolved(InetSocketAddress address) throws IOException {
+  private static void requireResolved(InetSocketAddress address) throws IOException {
     if (address.isUnresolved()) {
       throw new IOException("unknown host " + address.getHostString());
     }

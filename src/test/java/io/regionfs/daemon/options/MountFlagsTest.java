@@ -35,6 +35,7 @@ class MountFlagsTest {
                 false,
                 2,
                 false,
+                false,
                 List.of("nosuid")));
   }
 

@@ -409,7 +409,8 @@ class DarpcTransportTest extends RpcContract {
 
   @Test
   void addressesThatCannotWorkAreRefused() throws Exception {
-    try (RpcClient unknown = transport().client(InetSocketAddress.createUnresolved("nowhere", 1));
+    try (RpcClient unknown =
+            transport().client(InetSocketAddress.createUnresolved("[nowhere]", 1));
         RpcClient wide =
             transport().client(new InetSocketAddress(InetAddress.getByAddress(new byte[16]), 1))) {
       assertThat(failureOf(unknown, request(1), LONG).outcome()).isEqualTo(Outcome.NOT_SENT);

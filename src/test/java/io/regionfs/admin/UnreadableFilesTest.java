@@ -1,9 +1,7 @@
-package io.regionfs.cli;
+package io.regionfs.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.FileMessages;
-import io.regionfs.admin.TreeWalk;
 import io.regionfs.proto.FileType;
 import java.util.ArrayList;
 import java.util.List;

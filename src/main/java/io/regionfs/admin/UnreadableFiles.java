@@ -1,7 +1,5 @@
-package io.regionfs.cli;
+package io.regionfs.admin;
 
-import io.regionfs.admin.FileMessages;
-import io.regionfs.admin.TreeWalk;
 import io.regionfs.model.FileHealth;
 import io.regionfs.model.FileHealth.Bytes;
 import io.regionfs.model.NodeId;
@@ -20,7 +18,7 @@ import java.util.function.Function;
  * Picks the files with a part that cannot be read, by asking the hosts that should have their
  * bytes.
  */
-final class UnreadableFiles {
+public final class UnreadableFiles {
   private static final int TOGETHER = 5000;
 
   /**
@@ -28,7 +26,7 @@ final class UnreadableFiles {
    * @param host the name of a host that is away with the file; empty if the file is lost
    * @param whole only parts without bytes are hurt: the file can be read, but cannot grow into them
    */
-  record Unreadable(TreeWalk.Found file, FileHealth health, String host, boolean whole) {}
+  public record Unreadable(TreeWalk.Found file, FileHealth health, String host, boolean whole) {}
 
   private final Function<FileMessages.FindMissing, FileMessages.Missing> missing;
   private final Consumer<Unreadable> each;
@@ -40,13 +38,13 @@ final class UnreadableFiles {
   /**
    * @param missing the node's answer to which of these inodes a host does not have
    */
-  UnreadableFiles(
+  public UnreadableFiles(
       Function<FileMessages.FindMissing, FileMessages.Missing> missing, Consumer<Unreadable> each) {
     this.missing = missing;
     this.each = each;
   }
 
-  void consider(TreeWalk.Found found) {
+  public void consider(TreeWalk.Found found) {
     if (found.entry().isFile() && found.entry().home() != NodeId.NONE.value()) {
       waiting.add(found);
       if (waiting.size() == TOGETHER) {
@@ -56,7 +54,7 @@ final class UnreadableFiles {
   }
 
   /** Decides about the files that were considered so far. */
-  void finish() {
+  public void finish() {
     Map<Long, Set<Long>> lostAt = new HashMap<>();
     ask((file, part) -> List.of(part.primary()), lostAt);
     ask(

@@ -1,0 +1,35 @@
+{{/* The rights of each component: in the cluster, in the release's own namespace, or in the namespace default. */}}
+{{- define "regionfs.rights" }}
+node:
+  own:
+    - {apiGroups: [apps], resources: [daemonsets, statefulsets], resourceNames: [regionfs-node, regionfs-meta], verbs: [get]}
+driver:
+  own:
+    - {apiGroups: [apps], resources: [daemonsets, statefulsets], resourceNames: [regionfs-driver, regionfs-meta], verbs: [get]}
+    - {apiGroups: [""], resources: [podtemplates], resourceNames: [regionfs-guard], verbs: [get]}
+    - {apiGroups: [""], resources: [pods], verbs: [get, create, delete]} # guard.yaml limits this to its node's guard
+  default:
+    - {apiGroups: [""], resources: [events], verbs: [create]}
+  cluster:
+    - {apiGroups: [""], resources: [nodes], verbs: [get]}
+controller:
+  own:
+    - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update, delete]}
+  cluster:
+    - {apiGroups: [""], resources: [persistentvolumes], verbs: [get, list, watch, create, patch, delete]}
+    - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, list, watch, update]}
+    - {apiGroups: [""], resources: [persistentvolumeclaims/status], verbs: [patch]}
+    - {apiGroups: [""], resources: [events], verbs: [list, watch, create, update, patch]}
+    - {apiGroups: [storage.k8s.io], resources: [storageclasses, volumeattributesclasses], verbs: [get, list, watch]}
+uninstall:
+  own:
+    - {apiGroups: [apps], resources: [daemonsets], resourceNames: [regionfs-node, regionfs-driver], verbs: [get, update, delete]}
+    - {apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [deletecollection]}
+    - {apiGroups: [""], resources: [secrets], verbs: [list]} # Helm's record of the release
+  cluster:
+    - {apiGroups: [""], resources: [pods, persistentvolumes], verbs: [list]}
+{{- end }}
+{{- range $component, $rules := include "regionfs.rights" . | fromYaml }}
+---
+{{ include "regionfs.account" (dict "root" $ "component" $component "rules" $rules) }}
+{{- end }}

@@ -1,0 +1,73 @@
+image:
+  repository: localhost/regionfs
+  tag: "" # the chart's appVersion
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+node:
+  # What each node lends. Its pod requests this plus the overhead.
+  memory: 4Gi
+  # For the process itself. Half of it is the Java heap.
+  overhead: 1Gi
+  cpu: 250m
+  # The limit of a node's inline volumes together. Default: as much as it lends.
+  inlineMemory: ""
+  # On the host's network. The next port is used too.
+  port: 7470
+  # As for 'regionfs mount -o', such as timeout=60.
+  options: []
+  # Pods can have volumes only on the nodes that match.
+  nodeSelector: {}
+  tolerations:
+    - operator: Exists
+
+meta:
+  # 1 or 3. It cannot change later.
+  replicas: 3
+  # 60 % of it are the Java heap.
+  memory: 1Gi
+  cpu: 100m
+  # For the Raft log: a class of disks. Default: the cluster's default class. Neither value can change later.
+  storageClass: ""
+  storage: 4Gi
+  nodeSelector: {}
+  tolerations: []
+
+# Each may have parameters, reclaimPolicy and mountOptions.
+storageClasses:
+  regionfs:
+    reclaimPolicy: Delete
+
+# Volumes that caches may show, by name, as in a pod's spec. For example: datasets: {nfs: {server: 10.0.0.9, path: /datasets}}
+origins: {}
+
+# A Secret with the key "secret". Default: one is generated. It cannot change later, nor can encrypt, ipv6 and rdma.enabled.
+existingSecret: ""
+encrypt: false
+# Whether the nodes' first addresses are IPv6.
+ipv6: false
+
+rdma:
+  # Uses the RDMA device that has the node's address. The metadata replicas then run on the host's network, and may lock memory.
+  enabled: false
+  # Of a device plugin, such as rdma/hca: 1. Without them, the metadata replicas are privileged.
+  resources: {}
+
+monitoring:
+  # Nodes serve metrics on the host's network. The metadata replicas always serve theirs.
+  enabled: false
+  port: 7479
+  # A PodMonitor and alerts for the Prometheus operator, with these labels.
+  operator: false
+  labels: {}
+
+# These cannot change later either.
+clusterDomain: cluster.local
+kubeletDir: /var/lib/kubelet
+
+sidecars:
+  provisioner: registry.k8s.io/sig-storage/csi-provisioner:v5.3.0
+  resizer: registry.k8s.io/sig-storage/csi-resizer:v1.14.0
+
+# For plain manifests: has templates/uninstall.yaml delete all files without asking Helm.
+uninstallWithoutHelm: false

@@ -1,0 +1,81 @@
+package io.regionfs.csi;
+
+import csi.v1.Csi.VolumeCapability;
+import io.regionfs.posix.BindMount;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import java.io.IOException;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How a volume is to be mounted.
+ *
+ * @param flags of a {@link BindMount}
+ * @param group the pod's fsGroup; null: it has none
+ */
+record Access(long flags, @Nullable Integer group) {
+  private static final int SETGID_AND_GROUP = 02070;
+  private static final Map<String, Long> OPTIONS =
+      Map.of(
+          "ro",
+          BindMount.READ_ONLY,
+          "noexec",
+          BindMount.NO_EXEC,
+          "nosuid",
+          BindMount.NO_SUID,
+          "nodev",
+          BindMount.NO_DEVICES,
+          "rw",
+          0L);
+
+  /**
+   * @throws IllegalArgumentException if the driver does not have the capability
+   */
+  static Access of(VolumeCapability capability, boolean readOnly) {
+    if (!capability.hasMount()) {
+      throw new IllegalArgumentException("a volume is a directory: ask for volumeMode Filesystem");
+    }
+    long flags =
+        switch (capability.getAccessMode().getMode()) {
+          case UNKNOWN, UNRECOGNIZED ->
+              throw new IllegalArgumentException("access_mode is missing");
+          case SINGLE_NODE_READER_ONLY, MULTI_NODE_READER_ONLY -> BindMount.READ_ONLY;
+          default -> readOnly ? BindMount.READ_ONLY : 0;
+        };
+    for (String option : capability.getMount().getMountFlagsList()) {
+      Long flag = OPTIONS.get(option);
+      if (flag == null) {
+        throw new IllegalArgumentException(
+            "a volume cannot have the mount option '"
+                + option
+                + "', only ro, noexec, nosuid and nodev: give others to the node");
+      }
+      flags |= flag;
+    }
+    String group = capability.getMount().getVolumeMountGroup();
+    if (!group.matches("\\d{0,10}")) {
+      throw new IllegalArgumentException("'" + group + "' is not the number of a group");
+    }
+    return new Access(flags, group.isEmpty() ? null : Integer.parseUnsignedInt(group));
+  }
+
+  boolean isReadOnly() {
+    return (flags & BindMount.READ_ONLY) != 0;
+  }
+
+  /**
+   * Gives the volume's root to the group. New files inherit the group, and existing ones stay as
+   * they are.
+   */
+  void admitGroup(Directory root) throws IOException {
+    if (group == null || isReadOnly() || CacheVolumes.isCache(root)) {
+      return;
+    }
+    FileStat stat = root.stat();
+    if (stat.gid() != group || (stat.mode() & SETGID_AND_GROUP) != SETGID_AND_GROUP) {
+      FilesAt.setOwner(root.descriptor(), ".", -1, group);
+      root.setMode((stat.mode() & ~FileStat.TYPE) | SETGID_AND_GROUP);
+    }
+  }
+}

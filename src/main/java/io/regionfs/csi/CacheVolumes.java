@@ -1,0 +1,74 @@
+package io.regionfs.csi;
+
+import io.regionfs.admin.CacheMessages;
+import io.regionfs.admin.ControlCommand;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Makes and removes the volumes that are caches.
+ *
+ * @param origins all origins are below this directory
+ */
+record CacheVolumes(HostMount mount, Path origins) {
+  private static final long POLL_NANOS = 100_000_000;
+
+  static boolean isCache(Directory directory) throws IOException {
+    return directory.attribute("user.regionfs.cache") != null;
+  }
+
+  /**
+   * Returns when all names are imported. Kubernetes repeats its call meanwhile, and is told that
+   * this one is at work.
+   */
+  void add(Directory data, String origin) throws IOException {
+    if (!isCache(data)) {
+      data.setMode(0755);
+      var unused =
+          mount.ask(
+              ControlCommand.CACHE_ADD,
+              new CacheMessages.Add(data.commit(), resolve(origin).toString(), null, null));
+    }
+    long inode = data.commit();
+    CacheMessages.Import state =
+        mount.ask(ControlCommand.CACHE_REFRESH, new CacheMessages.Refresh(inode, 0));
+    while (!state.finished()) {
+      LockSupport.parkNanos(POLL_NANOS);
+      state =
+          mount.ask(ControlCommand.CACHE_REFRESH, new CacheMessages.Refresh(inode, state.host()));
+    }
+    if (state.failed() > 0) {
+      throw new IOException(
+          "a part of origin " + origin + " cannot be read: " + String.join("; ", state.remarks()));
+    }
+  }
+
+  private Path resolve(String origin) throws IOException {
+    Path path = origins.resolve(origin);
+    if (!Files.isDirectory(path)
+        || !Files.isDirectory(origins)
+        || !path.toRealPath().startsWith(origins.toRealPath())
+        || Files.isSameFile(path, origins)) {
+      throw new IllegalArgumentException(
+          "origin '"
+              + origin
+              + "' is no directory below "
+              + origins
+              + ": name one of the chart's origins");
+    }
+    return path.toRealPath();
+  }
+
+  /** Leaves an ordinary directory. */
+  void remove(Directory data) throws IOException {
+    boolean finished = !isCache(data);
+    while (!finished) {
+      finished =
+          mount
+              .ask(ControlCommand.CACHE_REMOVE, new CacheMessages.Remove(data.commit()))
+              .finished();
+    }
+  }
+}

@@ -1,0 +1,62 @@
+package io.regionfs.csi;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlClient;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.TreeWalk;
+import io.regionfs.posix.MountTable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Supplier;
+
+/**
+ * This host's mount, as the driver uses it.
+ *
+ * @param host the name of the node, in RegionFS and in Kubernetes
+ * @param control of the process that serves the mount at the moment
+ */
+public record HostMount(Path path, String host, Supplier<ControlClient> control) {
+  /**
+   * @throws CommandException if nothing is mounted
+   */
+  String device() {
+    return MountTable.now()
+        .at(path)
+        .filter(MountTable.Mount::isRegionFs)
+        .orElseThrow(
+            () ->
+                new CommandException("RegionFS is not mounted on " + host + ": see the node's pod"))
+        .device();
+  }
+
+  /** The caller closes the result. */
+  Directory open(List<String> names) throws IOException {
+    return walk(names, false);
+  }
+
+  /** As {@link #open}, and makes what is missing. */
+  Directory make(List<String> names) throws IOException {
+    return walk(names, true);
+  }
+
+  private Directory walk(List<String> names, boolean makes) throws IOException {
+    var unused = device(); // else volumes would be made on the host's disk
+    Directory at = Directory.at(path);
+    for (String name : names) {
+      try (Directory parent = at) {
+        at = makes && !parent.has(name) ? parent.make(name) : parent.open(name);
+      }
+    }
+    return at;
+  }
+
+  public <Q, R> R ask(ControlCommand<Q, R> command, Q request) {
+    return control.get().ask(command, request);
+  }
+
+  /** The paths that the walk finds begin with {@link #path}, wherever the directory is. */
+  public TreeWalk tree(long directory) {
+    return new TreeWalk(control.get(), path, () -> directory);
+  }
+}

@@ -1,0 +1,325 @@
+package io.regionfs.cli;
+
+import static io.regionfs.cli.KubeCluster.MOUNT;
+import static io.regionfs.cli.KubeCluster.pod;
+import static io.regionfs.testing.Polling.await;
+import static io.regionfs.testing.Polling.awaitPassed;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.admin.Json;
+import io.regionfs.testing.Rounds;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+
+/** The chart on real Kubernetes. Times are printed, and not asserted. */
+@EnabledIfSystemProperty(
+    named = "regionfs.kubernetes",
+    matches = "true",
+    disabledReason = "scripts/test --kubernetes runs it")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class KubernetesIT {
+  private static final String IDLE = "exec sleep infinity";
+  private static final String INLINE =
+      "csi: {driver: csi.regionfs.io, volumeAttributes: {size: 8Mi}}";
+  private static final String UPGRADE =
+      "helm upgrade regionfs regionfs-*.tgz -n regionfs --reuse-values --wait ";
+  private static final String DRAIN =
+      "kubectl drain node-2 --ignore-daemonsets --delete-emptydir-data ";
+
+  private final KubeCluster kube = new KubeCluster();
+  private final Map<String, Integer> pausesSeen = new TreeMap<>();
+
+  @BeforeAll
+  void install() throws Exception {
+    kube.up();
+    manual().get(0).run(kube::run);
+  }
+
+  @AfterEach
+  void cleanUp(TestInfo test) throws Exception {
+    kube.saveLogs(
+        Path.of(
+            "target/kubernetes-reports", test.getTestMethod().orElseThrow().getName() + ".log"));
+    kube.removeWorkloads();
+  }
+
+  @AfterAll
+  void down() throws Exception {
+    try {
+      kube.saveLogs(Path.of("target/kubernetes-reports/end.log"));
+    } finally {
+      kube.kube("down");
+    }
+    assertThat(kube.directory).doesNotExist();
+  }
+
+  private static List<ManualScript> manual() throws IOException {
+    return ManualScript.of("docs/kubernetes.md");
+  }
+
+  @Test
+  @Tag("quick")
+  @Order(1)
+  void podsShareAClaimThatEndsAtItsSize() throws Exception {
+    String claim = kube.claim("shared", "128Mi");
+    kube.start(
+        pod("a", 1, claim, IDLE)
+            + pod("b", 2, claim, IDLE).replace("mountPath: /v}", "mountPath: /v, subPath: sub}"));
+    // More than the pod's own memory.
+    assertThat(kube.inPod("a", "dd if=/dev/zero of=/v/sub/f bs=1M count=200").err())
+        .contains("No space left on device", "128+0 records out");
+    assertThat(kube.inPod("b", "wc -c </v/f; stat -c %g /v/f").out())
+        .isEqualTo("134217728\n2000\n");
+    kube.sh("kubectl patch pvc shared -p 'spec: {resources: {requests: {storage: 256Mi}}}'");
+    awaitPassed(() -> kube.inPod("b", "dd if=/dev/zero of=/v/g bs=1M count=100").succeeded());
+    awaitPassed(
+        () ->
+            assertThat(
+                    kube.sh(
+                        "kubectl get --raw /api/v1/nodes/node-1/proxy/metrics | grep volume_stats"))
+                .containsPattern("capacity_bytes.*shared.* 2.68435456e.08")
+                .containsPattern("health_status_abnormal.*shared.* 0"));
+  }
+
+  @Test
+  @Tag("quick")
+  @Order(2)
+  void wrongValuesAreRefused() throws Exception {
+    for (String value :
+        List.of(
+            "node.memory=32GB",
+            "node.memory=32",
+            "node.memroy=1Gi",
+            "meta.replicas=2",
+            "meta.replicas=1",
+            "storageClasses.c.parameters.origin=none")) {
+      assertThat(kube.run(UPGRADE + "--set " + value).err())
+          .contains(value.replaceAll(".*\\.|=.*", ""));
+    }
+    String template =
+        "helm template regionfs-*.tgz --no-hooks -n regionfs --set node.memory=32Gi,rdma.enabled=true,ipv6=true,monitoring.enabled=true";
+    assertThat(kube.sh(template + ",monitoring.operator=true"))
+        .contains("--memory=32768Mi", "memory: 33792Mi", "IPC_LOCK", "kind: PodMonitor");
+    kube.sh(template + ",existingSecret=own | kubectl replace --dry-run=server -f -");
+  }
+
+  @Test
+  @Tag("quick")
+  @Order(3)
+  void programsOutliveThePodsOfTheChart() throws Exception {
+    String claim = kube.claim("steady", "64Mi");
+    for (int node = 1; node <= 2; node++) { // so the log's home is node 1
+      String name = "on-" + node;
+      kube.start(pod(name, node, claim, "exec python3 /srv/steady.py"));
+      await(() -> kube.sh("kubectl logs " + name).contains("running"));
+    }
+    for (String component : List.of("node", "driver")) {
+      for (int round = 0; round < Rounds.of(1, 20); round++) {
+        kube.sh("kubectl delete " + kube.podOf(component, 1));
+        kube.awaitReady(component, 1);
+      }
+      report("deletions of the pod of the " + component);
+    }
+    for (int round = 0; round < Rounds.of(0, 1); round++) {
+      crashAndUpgrade();
+    }
+    assertThat(kube.inPod("on-2", "flock -n -E 9 /v/on-1.lock true").exit()).isEqualTo(9);
+    for (String name : pausesSeen.keySet()) {
+      kube.inPod(name, "touch /tmp/stop");
+      assertThat(kube.sh("kubectl logs -f " + name)).endsWith("all records are there once\n");
+    }
+  }
+
+  private void crashAndUpgrade() throws Exception {
+    for (int round = 0; round < 3; round++) { // the kubelet's back-off grows beyond the lease
+      kill(kube.podOf("node", 1));
+    }
+    report("kills of the node's container");
+    String secret = "kubectl -n regionfs get secret regionfs-secret -o jsonpath={.data}";
+    String before = kube.sh(secret);
+    kube.sh(UPGRADE + "--set meta.cpu=90m,node.overhead=900Mi");
+    assertThat(kube.sh(secret)).isEqualTo(before);
+    report("helm upgrade");
+    long leader =
+        (Long)
+            Objects.requireNonNull(
+                Json.parseObject(kube.regionfs("meta status --json")).get("leader"));
+    kill("-n regionfs pod/regionfs-meta-" + (leader - 1));
+    report("a killed leader");
+  }
+
+  /**
+   * Kills all processes of a container, as the kernel does for lack of memory, and waits for the
+   * next one.
+   */
+  private void kill(String pod) throws Exception {
+    String get = "kubectl get " + pod + " -o jsonpath=";
+    String container = kube.sh(get + "{..containerStatuses[0].containerID}");
+    kube.onNode(
+        Integer.parseInt(kube.sh(get + "{.spec.nodeName}").replace("node-", "")),
+        "ctr -n k8s.io tasks kill -a -s KILL " + container.replace("containerd://", ""));
+    await(() -> !kube.sh(get + "{..containerStatuses[0].containerID}").equals(container));
+    kube.sh("kubectl wait --for=condition=Ready --timeout=2m " + pod);
+    kube.awaitReady("node", 1);
+  }
+
+  private void report(String what) throws Exception {
+    for (String name : List.of("on-1", "on-2")) {
+      List<String> lines = kube.sh("kubectl logs " + name).lines().toList();
+      assertThat(lines).as(what).allMatch(line -> line.matches("running|pause .*"));
+      double longest =
+          lines.stream()
+              .skip(pausesSeen.getOrDefault(name, 1))
+              .mapToDouble(line -> Double.parseDouble(line.replace("pause ", "")))
+              .max()
+              .orElse(0);
+      pausesSeen.put(name, lines.size());
+      System.out.printf("longest pause %s, %s: %.2f s%n", name, what, longest);
+    }
+  }
+
+  @Test
+  @Order(4)
+  void inlineVolumesLeaveNothing() throws Exception {
+    for (int wave = 0; wave < 4; wave++) {
+      kube.start(
+          IntStream.range(25 * wave, 25 * (wave + 1))
+              .mapToObj(
+                  i -> pod("inline-" + i, 1 + i % 2, INLINE, "head -c 1M /dev/zero >/v/f; " + IDLE))
+              .collect(Collectors.joining()));
+      if (wave == 0) {
+        System.out.print(
+            kube.sh(
+                "kubectl get --raw /api/v1/nodes/node-2/proxy/metrics | grep -E '^csi_operations_seconds_(sum|count).*NodePublish'"));
+      }
+      if (wave == 1) {
+        kube.sh("kubectl delete pod -l of=test --wait=false");
+        kube.kube("restart-kubelet", 1);
+      }
+      kube.removeWorkloads();
+    }
+    for (int node : List.of(1, 2)) {
+      awaitPassed(
+          () ->
+              assertThat(
+                      kube.onNode(
+                          node,
+                          "grep kubernetes.io~csi /proc/mounts || :; find /var/lib/kubelet/pods -path '*~csi/*'; ls "
+                              + MOUNT
+                              + "/inline/node-"
+                              + node))
+                  .isEmpty());
+    }
+    awaitPassed(
+        () -> assertThat(kube.regionfs("status --json")).contains("\"clusterUsedBytes\":0"));
+  }
+
+  @Test
+  @Order(5)
+  void aPodDoesTheSameWorkAsItsHost() throws Exception {
+    kube.start(pod("speed", 1, kube.claim("speed", "1Gi"), IDLE));
+    String directory =
+        MOUNT
+            + "/volumes/"
+            + kube.sh("kubectl get pvc speed -o jsonpath={.spec.volumeName}")
+            + "/data";
+    for (int round = 0; round < 7; round++) {
+      System.out.printf(
+          "seconds for small files and dd: pod %s, host %s",
+          kube.inPod("speed", "python3 /srv/speed.py /v").succeeded().out().strip(),
+          kube.onNode(1, "/usr/bin/python3 /srv/speed.py " + directory));
+    }
+    assertThat(kube.inPod("speed", "ls -A /v").succeeded().out()).isEmpty();
+  }
+
+  @Test
+  @Order(6)
+  void theManualWorks() throws Exception {
+    kube.sh("mkdir -p srv/datasets/train; echo sample >srv/datasets/train/f");
+    List<ManualScript> sections = manual();
+    for (ManualScript section : sections.subList(1, sections.size() - 1)) {
+      section
+          .replacing("nfs: {server: 10.0.0.9, path: /datasets}", "hostPath: {path: /srv/datasets}")
+          .run(kube::run);
+    }
+    kube.start(pod("reader", 2, "persistentVolumeClaim: {claimName: train}", IDLE));
+    assertThat(kube.inPod("reader", "cat /v/f; touch /v/g 2>&1").out())
+        .contains("sample", "Read-only");
+  }
+
+  @Test
+  @Order(7)
+  void aDrainedNodeCanBeLost() throws Exception {
+    String claim = kube.claim("kept", "64Mi");
+    kube.awaitReady("guard", 2);
+    kube.start(pod("writer", 2, claim, IDLE) + pod("reader", 1, claim, IDLE));
+    String sums =
+        kube.inPod(
+                "writer",
+                "for i in $(seq 30); do head -c 1M /dev/urandom >/v/$i; done; md5sum /v/*")
+            .succeeded()
+            .out();
+    kube.sh("kubectl delete pod writer");
+    kube.regionfs("drain node-1"); // then no node has room
+
+    // As the autoscaler does.
+    kube.sh(
+        "kubectl taint node node-2 ToBeDeletedByClusterAutoscaler=1:NoSchedule; kubectl delete --wait=false "
+            + kube.podOf("guard", 2));
+    awaitPassed(
+        () ->
+            assertThat(kube.sh("kubectl events --for node/node-2"))
+                .contains("RegionFSCannotDrain", "cannot move"));
+    assertThat(kube.run(DRAIN + "--timeout=5s").err()).contains("regionfs-guard-node-2");
+
+    kube.kube("start", 3);
+    kube.sh(DRAIN);
+    kube.kube("power-off", 2);
+    kube.sh("kubectl delete node node-2");
+    awaitPassed(
+        () -> assertThat(kube.regionfs("host list")).contains("node-3").doesNotContain("node-2"));
+    assertThat(kube.inPod("reader", "md5sum /v/*").succeeded().out()).isEqualTo(sums);
+  }
+
+  @Test
+  @Tag("quick")
+  @Order(8)
+  void uninstallingLeavesNothing() throws Exception {
+    kube.start(pod("user", 1, INLINE, IDLE));
+    assertThat(kube.run("helm uninstall regionfs -n regionfs 2>&1").out()).contains("default/user");
+    kube.inPod("user", "echo still >/v/there").succeeded();
+    kube.removeWorkloads();
+    kube.onNode(1, "echo bytes >" + MOUNT + "/left");
+    manual()
+        .get(manual().size() - 1)
+        .replacing("kubectl delete", "kubectl delete --ignore-not-found")
+        .run(kube::run);
+    for (String node : kube.sh("kubectl get node -o name").lines().toList()) {
+      assertThat(
+              kube.onNode(
+                  Integer.parseInt(node.replace("node/node-", "")),
+                  "grep regionfs-csi /proc/mounts || :; ls -A /dev/shm/regionfs-csi"))
+          .isEmpty();
+    }
+    awaitPassed(
+        () -> assertThat(kube.sh("kubectl -n regionfs get pod,pvc,secret -o name")).isEmpty());
+  }
+}
