@@ -73,7 +73,7 @@ def provision(claim: Any) -> None:
         return
     kind = api("GET", f"/apis/storage.k8s.io/v1/storageclasses/{spec['storageClassName']}")
     name, flags = "pvc-" + claim["metadata"]["uid"], kind.get("mountOptions", [])
-    access: dict[str, object] = {"block": {}} if spec["volumeMode"] == "Block" else {"mount": {"mount_flags": flags}}
+    access: dict[str, Any] = {"block": {}} if spec["volumeMode"] == "Block" else {"mount": {"mount_flags": flags}}
     volume = controller.CreateVolume(csi.CreateVolumeRequest(
         name=name, parameters=kind.get("parameters"),
         capacity_range={"required_bytes": size(spec["resources"]["requests"]["storage"])},

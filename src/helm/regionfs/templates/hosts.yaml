@@ -36,8 +36,10 @@ spec:
           {{- include "regionfs.image" $ | nindent 10 }}
           args:
             - csi
-            - {{ $component }}
-            {{- if $driver }}
+            {{- if not $driver }}
+            - mount
+            {{- else }}
+            - driver
             - --kubelet-dir={{ $kubelet }}
             - --inline-memory={{ include "regionfs.mebibytes" ($node.inlineMemory | default $node.memory) }}Mi
             {{- end }}

@@ -34,7 +34,7 @@ import picocli.CommandLine.Spec;
     synopsisSubcommandLabel = "COMMAND",
     description = {
       "Give volumes to the pods of Kubernetes.",
-      "%nThe Helm chart runs these commands. On each host, 'node' and 'driver' run in"
+      "%nThe Helm chart runs these commands. On each host, 'mount' and 'driver' run in"
           + " two pods, and the mount lives as long as one of them does.%n"
     },
     footer = {
@@ -74,11 +74,11 @@ final class CsiCommand implements Runnable {
   public void run() {
     throw new ParameterException(
         Objects.requireNonNull(spec).commandLine(),
-        "a command is missing: node, driver or uninstall");
+        "a command is missing: mount, driver or uninstall");
   }
 
   @Command(
-      name = "node",
+      name = "mount",
       sortOptions = false,
       description = {
         "Mount, and run the mount's process.",
@@ -86,9 +86,9 @@ final class CsiCommand implements Runnable {
       },
       footer = {
         "%nExample:",
-        "  regionfs csi node -- /mnt/regions --name alpha --listen 10.0.0.2:7470"
+        "  regionfs csi mount -- /mnt/regions --name alpha --listen 10.0.0.2:7470"
       })
-  int node(@Mixin Supervised mount) throws IOException, InterruptedException {
+  int mount(@Mixin Supervised mount) throws IOException, InterruptedException {
     Logging.to(null);
     return supervise(mount.options(), mount.standalone ? null : new ChartPod(false), null);
   }
@@ -98,7 +98,7 @@ final class CsiCommand implements Runnable {
       sortOptions = false,
       description = {
         "Serve the Container Storage Interface.",
-        "%nWhile 'csi node' is away, this command also runs the mount's process.%n"
+        "%nWhile 'csi mount' is away, this command also runs the mount's process.%n"
       },
       footer = {
         "%nExample:",
@@ -191,7 +191,7 @@ final class CsiCommand implements Runnable {
       name = "uninstall",
       sortOptions = false,
       description = {
-        "Unmount on all nodes, and delete all files.",
+        "Unmount on all hosts, and delete all files.",
         "%nRefuses while pods use volumes.%n"
       },
       footer = {"%nExample:", "  regionfs csi uninstall --release regionfs"})

@@ -15,11 +15,16 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 
 /** Serves the identity, controller and node services on a Unix socket. */
 public final class CsiDriver implements AutoCloseable {
   public static final String NAME = "csi.regionfs.io";
   private static final long LAST_CALLS_SECONDS = 5;
+
+  /** Its level lasts only as long as this reference. */
+  private final Logger grpcLog = Logger.getLogger("io.grpc");
 
   private final EpollEventLoopGroup loop = new EpollEventLoopGroup(1, DaemonThreads.named("csi"));
   private final List<Server> servers = new ArrayList<>();
@@ -32,6 +37,7 @@ public final class CsiDriver implements AutoCloseable {
    * @param inlineBytes of all inline volumes of this host
    */
   public CsiDriver(HostMount mount, Path origins, long inlineBytes) {
+    grpcLog.setLevel(Level.WARNING);
     CacheVolumes caches = new CacheVolumes(mount, origins);
     this.mount = mount;
     this.claims = new Claims(mount, caches);

@@ -18,7 +18,9 @@ public final class InlineVolumes {
   private final HostMount mount;
   private final CacheVolumes caches;
   private final long mostBytes;
-  private volatile boolean prepared;
+
+  /** The directory that has got the quota. A host that was forgotten makes another one. */
+  private volatile long limited;
 
   /**
    * @param mostBytes of all inline volumes of this host
@@ -34,14 +36,15 @@ public final class InlineVolumes {
   }
 
   private void prepare() throws IOException {
-    if (!prepared) {
-      try (Directory own = mount.make(List.of(TOP, mount.host()))) {
+    try (Directory own = mount.make(List.of(TOP, mount.host()))) {
+      if (own.stat().inode() != limited) {
+        long inode = own.commit();
         var unused =
             mount.ask(
                 ControlCommand.QUOTA_SET,
-                new QuotaMessages.SetLimits(null, mostBytes, null, own.commit()));
+                new QuotaMessages.SetLimits(null, mostBytes, null, inode));
+        limited = inode;
       }
-      prepared = true;
     }
   }
 

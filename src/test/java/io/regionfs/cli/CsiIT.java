@@ -56,7 +56,7 @@ class CsiIT extends SharedCluster {
     target = cluster.directory.resolve("pod");
     port = ClusterFixture.freePort(18_900);
     csi = new CsiClient(cluster.directory.resolve("plugins/csi.regionfs.io/csi.sock"));
-    startPod("node");
+    startPod("mount");
     startPod("driver");
     await("the mount", () -> cluster.running.at(mnt).isPresent());
     return cluster;
@@ -314,13 +314,13 @@ class CsiIT extends SharedCluster {
     csi.create("kept", MIB, Map.of());
     csi.publish("kept", target);
     try (OutputStream file = Files.newOutputStream(target.resolve("log"))) {
-      pod("node").destroy();
+      pod("mount").destroy();
       awaitServedBy("driver");
-      assertThat(pod("node").waitFor()).isZero();
+      assertThat(pod("mount").waitFor()).isZero();
       pod("driver").destroy(); // it stays, because nobody can take over
       file.write('a');
-      startPod("node");
-      awaitServedBy("node");
+      startPod("mount");
+      awaitServedBy("mount");
       assertThat(pod("driver").waitFor()).isZero();
       file.write('b');
       startPod("driver");
@@ -328,7 +328,7 @@ class CsiIT extends SharedCluster {
           "the driver has the connection",
           () -> sh("ls -l /proc/" + pod("driver").pid() + "/fd").out().contains("/dev/fuse"));
       String container =
-          Stream.concat(Stream.of(pod("node").toHandle()), pod("node").descendants())
+          Stream.concat(Stream.of(pod("mount").toHandle()), pod("mount").descendants())
               .map(one -> " " + one.pid())
               .collect(Collectors.joining());
       sh("kill -STOP" + container + "; kill -KILL" + container).succeeded();
