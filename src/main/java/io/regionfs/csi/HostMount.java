@@ -4,10 +4,15 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlClient;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.TreeWalk;
+import io.regionfs.admin.UnreadableFiles;
+import io.regionfs.model.FileHealth;
 import io.regionfs.posix.MountTable;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -58,5 +63,26 @@ public record HostMount(Path path, String host, Supplier<ControlClient> control)
   /** The paths that the walk finds begin with {@link #path}, wherever the directory is. */
   public TreeWalk tree(long directory) {
     return new TreeWalk(control.get(), path, () -> directory);
+  }
+
+  /** Finds the files below a directory that lack some of their bytes. */
+  public void forEachUnreadable(long directory, Consumer<UnreadableFiles.Unreadable> each) {
+    UnreadableFiles files =
+        new UnreadableFiles(
+            request -> ask(ControlCommand.MISSING, request),
+            file -> {
+              if (!file.whole()) {
+                each.accept(file);
+              }
+            });
+    tree(directory).forEachInode(files::consider);
+    files.finish();
+  }
+
+  /** How many of them are away, and how many lost. */
+  Map<FileHealth, Long> countUnreadable(Directory directory) throws IOException {
+    Map<FileHealth, Long> counts = new EnumMap<>(FileHealth.class);
+    forEachUnreadable(directory.commit(), file -> counts.merge(file.health(), 1L, Long::sum));
+    return counts;
   }
 }

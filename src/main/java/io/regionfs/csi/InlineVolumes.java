@@ -2,7 +2,9 @@ package io.regionfs.csi;
 
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.QuotaMessages;
+import io.regionfs.model.FileHealth;
 import io.regionfs.model.Sizes;
+import io.regionfs.posix.MountTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -58,8 +60,21 @@ public final class InlineVolumes {
     }
     prepare();
     Volumes own = of(mount.host());
+    if (!MountTable.now().contains(target) && hasLostFiles(own, id)) {
+      own.delete(id); // after a reboot the pod begins anew, as with an emptyDir in memory
+    }
     own.create(id, parameters.size(), parameters, target.toString());
     return own.open(id);
+  }
+
+  private boolean hasLostFiles(Volumes own, String id) throws IOException {
+    Volumes.Mark mark = own.find(id);
+    if (mark == null || !mark.complete()) {
+      return false;
+    }
+    try (Directory data = own.open(id)) {
+      return mount.countUnreadable(data).containsKey(FileHealth.LOST);
+    }
   }
 
   /** Does nothing unless this is the inline volume of that target. */

@@ -28,7 +28,7 @@ record Parameters(Map<String, String> values) {
           "stripe",
           "a number of hosts, as 4 or 4x64Ki",
           "home",
-          "here, emptiest or a node's name",
+          "'here', 'emptiest' or the name of a node that runs RegionFS",
           SEALED,
           "true or false",
           "evict",

@@ -4,12 +4,10 @@ import csi.v1.Csi.NodeGetVolumeStatsResponse;
 import csi.v1.Csi.VolumeCondition;
 import csi.v1.Csi.VolumeUsage;
 import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.UnreadableFiles;
 import io.regionfs.model.Counts;
 import io.regionfs.model.FileHealth;
 import io.regionfs.posix.FilesystemStat;
 import java.io.IOException;
-import java.util.EnumMap;
 import java.util.Map;
 
 /** A volume's use and health. */
@@ -55,17 +53,7 @@ final class VolumeStats {
     if (hurt != null && hurt.getOrDefault("away", 1L) + hurt.getOrDefault("lost", 1L) == 0) {
       return "";
     }
-    Map<FileHealth, Long> counts = new EnumMap<>(FileHealth.class);
-    UnreadableFiles files =
-        new UnreadableFiles(
-            request -> mount.ask(ControlCommand.MISSING, request),
-            file -> {
-              if (!file.whole()) {
-                counts.merge(file.health(), 1L, Long::sum);
-              }
-            });
-    mount.tree(volume.commit()).forEachInode(files::consider);
-    files.finish();
+    Map<FileHealth, Long> counts = mount.countUnreadable(volume);
     return counts.isEmpty()
         ? ""
         : "%s lost, %s on nodes that are down: see 'regionfs find --lost --away'"

@@ -174,7 +174,9 @@ final class Volumes {
   private Mark require(String name) throws IOException {
     Mark mark = find(name);
     if (mark == null || !mark.complete) {
-      throw Calls.refusal(Status.NOT_FOUND, "the driver has made no volume '" + name + "'");
+      throw Calls.refusal(
+          Status.NOT_FOUND,
+          "the driver has made no volume '" + name + "' (a static volume's path begins with /)");
     }
     return mark;
   }

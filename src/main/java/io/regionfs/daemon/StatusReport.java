@@ -128,7 +128,9 @@ final class StatusReport {
         OpenPorts.areAt(ports.calls().address().getAddress(), secret),
         parts.mount().threads(),
         parts.mount().transport().toString(),
-        parts.directory().passThroughText(parts.fileSystem().passesThrough()),
+        parts.fileSystem().passesOnlySealedThrough()
+            ? "by the mount's process, unless they are sealed: -o volumes"
+            : parts.directory().passThroughText(parts.fileSystem().passesThrough()),
         ownTrouble(health));
   }
 

@@ -54,6 +54,11 @@ final class PassthroughPolicy {
     usable = now;
   }
 
+  /** Whether sealed files are passed through, and no others. */
+  boolean allowsOnlySealed() {
+    return wanted && usable && onlySealed;
+  }
+
   boolean isUsable() {
     return usable;
   }

@@ -548,6 +548,10 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     return policy.allows(self, false, true);
   }
 
+  public boolean passesOnlySealedThrough() {
+    return policy.allowsOnlySealed();
+  }
+
   @Override
   public boolean isCacheable(Attributes file) {
     boolean local = !file.hasOrigin() && file.home().equals(self);

@@ -5,6 +5,7 @@ import io.regionfs.admin.HostDrain;
 import io.regionfs.admin.MoveOutcome;
 import io.regionfs.csi.HostMount;
 import io.regionfs.model.Counts;
+import io.regionfs.model.FileHealth;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.TerminalText;
 import java.io.IOException;
@@ -13,6 +14,7 @@ import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -93,15 +95,7 @@ final class DrainGuard {
     try {
       HostDrain host = host();
       MoveOutcome outcome = host.run(new PrintWriter(Writer.nullWriter()));
-      if (!outcome.failures().isEmpty()) {
-        MoveOutcome.Failure first = outcome.failures().get(0);
-        throw new CommandException(
-            Counts.files(outcome.failures().size())
-                + " cannot move, such as "
-                + first.path()
-                + ": "
-                + first.reason());
-      }
+      requireMoved(outcome);
       tell(
           node,
           "Normal",
@@ -111,15 +105,30 @@ final class DrainGuard {
                   ? ""
                   : "; " + Counts.files(outcome.copiesLeft()) + " will have one copy fewer"));
     } catch (CommandException e) {
-      tell(
-          node,
-          "Warning",
-          "RegionFSCannotDrain",
-          e.getMessage()
-              + ". Add a node or remove files; to give them up, delete pod "
-              + name
-              + " with --force");
+      tell(node, "Warning", "RegionFSCannotDrain", e.getMessage() + ". It is tried again");
       throw e;
+    }
+  }
+
+  /** Files that this host has lost before are not waited for. */
+  private void requireMoved(MoveOutcome outcome) {
+    if (outcome.failures().isEmpty()) {
+      return;
+    }
+    Set<Long> lost = new HashSet<>();
+    mount.forEachUnreadable(
+        InodeId.ROOT.value(),
+        one -> {
+          if (one.health() == FileHealth.LOST) {
+            lost.add(one.file().entry().inode());
+          }
+        });
+    List<MoveOutcome.Failure> left =
+        outcome.failures().stream().filter(one -> !lost.contains(one.inode())).toList();
+    if (!left.isEmpty()) {
+      throw new CommandException(
+          "%s cannot move, such as %s: %s"
+              .formatted(Counts.files(left.size()), left.get(0).path(), left.get(0).reason()));
     }
   }
 

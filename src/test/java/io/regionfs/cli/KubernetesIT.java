@@ -267,6 +267,28 @@ class KubernetesIT {
 
   @Test
   @Order(7)
+  void aRebootEmptiesInlineVolumesAndSpoilsNoDrain() throws Exception {
+    String claim = kube.claim("spoilt", "8Mi");
+    kube.awaitReady("guard", 2);
+    kube.start(
+        (pod("inline", 2, INLINE, IDLE) + pod("claim", 2, claim, IDLE)).replace("Never", "Always"));
+    for (String name : List.of("inline", "claim")) {
+      kube.inPod(name, "echo bytes >/v/f; sync /v/f /v").succeeded();
+    }
+    kube.kube("power-off", 2);
+    kube.kube("start", 2);
+    awaitPassed(() -> assertThat(kube.inPod("inline", "ls /v").succeeded().out()).isEmpty());
+    awaitPassed(
+        () ->
+            assertThat(
+                    kube.sh(
+                        "kubectl get --raw /api/v1/nodes/node-2/proxy/metrics | grep volume_stats"))
+                .containsPattern("abnormal.*spoilt.* 1"));
+    kube.sh(DRAIN + "--force; kubectl uncordon node-2");
+  }
+
+  @Test
+  @Order(8)
   void aDrainedNodeCanBeLost() throws Exception {
     String claim = kube.claim("kept", "64Mi");
     kube.awaitReady("guard", 2);
@@ -301,7 +323,7 @@ class KubernetesIT {
 
   @Test
   @Tag("quick")
-  @Order(8)
+  @Order(9)
   void uninstallingLeavesNothing() throws Exception {
     kube.start(pod("user", 1, INLINE, IDLE));
     assertThat(kube.run("helm uninstall regionfs -n regionfs 2>&1").out()).contains("default/user");
