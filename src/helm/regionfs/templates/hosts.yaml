@@ -75,7 +75,7 @@ spec:
           # No liveness probe: on an overloaded host it could kill both pods, and so the mount.
           readinessProbe:
             exec:
-              command: [sh, -c, cat /tmp/trouble && test ! -s /tmp/trouble]
+              command: [sh, -c, "cat /tmp/trouble 2>/dev/null || echo starts; test -e /tmp/trouble -a ! -s /tmp/trouble"]
             periodSeconds: 3
             timeoutSeconds: 5
           resources:

@@ -163,7 +163,7 @@ public final class Supervisor {
     if (here) {
       orchestrator.report(
           leaving
-              ? "waits for the other container to take the mount over"
+              ? "waits for the other pod of this host to take the mount over"
               : node().isPresent() ? "" : "the node is being restarted");
       return true;
     }
@@ -195,10 +195,13 @@ public final class Supervisor {
       orchestrator.report(ready ? "" : failure.isEmpty() ? "waits for the mount" : failure);
     } else if (!orchestrator.obstacle().isEmpty()) {
       orchestrator.report(orchestrator.obstacle());
-    } else if (isDue() && served) {
-      takeOver();
     } else if (isDue()) {
-      awaitServing(command().start());
+      orchestrator.report(failure.isEmpty() ? "starts the node" : failure);
+      if (served) {
+        takeOver();
+      } else {
+        awaitServing(command().start());
+      }
     }
   }
 
@@ -237,8 +240,18 @@ public final class Supervisor {
     awaitServing(successor);
   }
 
+  /**
+   * A stand-in lends what the last node did, because the scheduler may not have granted a new
+   * amount.
+   */
   private ProcessBuilder command(String... hiddenOptions) {
-    return new ProcessBuilder(launch.command(options.commandLine(), hiddenOptions)).inheritIO();
+    NodeOptions next =
+        running
+            .at(options.mountPoint())
+            .filter(last -> standsIn)
+            .map(last -> options.lending(last.lentBytes()))
+            .orElse(options);
+    return new ProcessBuilder(launch.command(next.commandLine(), hiddenOptions)).inheritIO();
   }
 
   private void awaitServing(Process started) throws IOException, InterruptedException {

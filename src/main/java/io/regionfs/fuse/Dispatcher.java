@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
@@ -165,6 +166,7 @@ final class Dispatcher implements AutoCloseable {
   }
 
   private void retrying(int opcode, Request in, Reply out) {
+    long mark = retries.mark();
     try {
       if (rootSquash != null) {
         rootSquash.apply(opcode, in);
@@ -177,7 +179,7 @@ final class Dispatcher implements AutoCloseable {
       } else {
         walking(opcode, in, out);
       }
-      retries.done(in.thread(), opcode);
+      retries.afterReply(in.thread(), opcode, mark);
     } catch (FsException e) {
       throw retries.explained(in, opcode, e);
     }

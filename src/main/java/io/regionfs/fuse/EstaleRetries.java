@@ -114,6 +114,21 @@ final class EstaleRetries {
     }
   }
 
+  /** To be read before a request is served, for {@link #afterReply}. */
+  long mark() {
+    return calls.count();
+  }
+
+  /**
+   * As {@link #done}. The program has its reply, so its next call may have got ESTALE already,
+   * which must not be forgotten.
+   */
+  void afterReply(int thread, int opcode, long mark) {
+    if (!calls.hasBegunAfter(thread, mark)) {
+      done(thread, opcode);
+    }
+  }
+
   /** Whether the kernel would repeat the thread's call after ESTALE. */
   boolean mayRestart(int thread) {
     return !calls.isRepeating(thread);

@@ -4,6 +4,7 @@ import io.regionfs.fuse.protocol.Opcode;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntFunction;
 
 /**
@@ -18,13 +19,14 @@ final class RepeatedCalls {
   /** Threads that have ended are forgotten after this time. */
   static final Duration LONGEST = Duration.ofSeconds(30);
 
-  private record Call(SystemCall call, long end) {
+  private record Call(SystemCall call, long number, long end) {
     boolean isOver() {
       return end - System.nanoTime() < 0;
     }
   }
 
   private final IntFunction<SystemCall> callOfThread;
+  private final AtomicLong begun = new AtomicLong();
   private final Map<Integer, Call> calls = new ConcurrentHashMap<>();
 
   RepeatedCalls(IntFunction<SystemCall> callOfThread) {
@@ -34,7 +36,22 @@ final class RepeatedCalls {
   /** To be called before the thread gets ESTALE. */
   void begin(int thread) {
     calls.values().removeIf(Call::isOver);
-    calls.put(thread, new Call(callOfThread.apply(thread), System.nanoTime() + LONGEST.toNanos()));
+    calls.put(
+        thread,
+        new Call(
+            callOfThread.apply(thread),
+            begun.incrementAndGet(),
+            System.nanoTime() + LONGEST.toNanos()));
+  }
+
+  /** How many calls have got ESTALE so far. */
+  long count() {
+    return begun.get();
+  }
+
+  boolean hasBegunAfter(int thread, long count) {
+    Call refused = calls.isEmpty() ? null : calls.get(thread);
+    return refused != null && refused.number > count;
   }
 
   /** For a thread that waits for an answer. */

@@ -48,13 +48,15 @@ public record MemoryGroup(String path, Path limitFile, long limitBytes, long use
   public static List<MemoryGroup> of(Path root, String process) {
     List<MemoryGroup> groups = new ArrayList<>();
     try {
+      List<String> own = Files.readAllLines(root.resolve("proc/self/cgroup"));
       for (String line : Files.readAllLines(root.resolve("proc/" + process + "/cgroup"))) {
         String[] fields = line.split(":", 3);
         if (fields.length == 3 && List.of(fields[1].split(",", -1)).contains("memory")) {
-          return withParents(root.resolve(ONE.directory), fields[2], ONE);
+          return withParents(root.resolve(ONE.directory), fields[2], ONE, own.contains(line));
         }
         if (fields.length == 3 && fields[0].equals("0")) {
-          groups.addAll(withParents(root.resolve(TWO.directory), fields[2], TWO));
+          groups.addAll(
+              withParents(root.resolve(TWO.directory), fields[2], TWO, own.contains(line)));
         }
       }
     } catch (IOException e) {
@@ -63,11 +65,13 @@ public record MemoryGroup(String path, Path limitFile, long limitBytes, long use
     return groups;
   }
 
-  private static List<MemoryGroup> withParents(Path top, String path, Version version) {
+  private static List<MemoryGroup> withParents(
+      Path top, String path, Version version, boolean isOwn) {
     List<MemoryGroup> limited = new ArrayList<>();
     Path group = top.resolve(path.substring(1)).normalize();
     // A container may see its own group as the top one, although /proc has its name outside.
-    Path at = group.startsWith(top) && Files.isDirectory(group) ? group : top;
+    // Another group that it cannot see is that of another container.
+    Path at = group.startsWith(top) && Files.isDirectory(group) ? group : isOwn ? top : null;
     for (; at != null && at.startsWith(top); at = at.getParent()) {
       try {
         long limit = number(at.resolve(version.limit));

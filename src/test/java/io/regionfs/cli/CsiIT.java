@@ -86,6 +86,9 @@ class CsiIT extends SharedCluster {
     Object[] mount =
         cluster.mountCommand(mnt, "--listen=" + FabricUnderTest.address() + ":" + port);
     mount[0] = "--";
+    if (role.equals("driver")) {
+      mount[List.of(mount).indexOf("--memory=256M")] = "--memory=1G";
+    }
     pods.put(role, cluster.shell.start(Shell.words(mount, words.toArray())));
   }
 
@@ -336,5 +339,6 @@ class CsiIT extends SharedCluster {
       file.write('c');
     }
     assertThat(target.resolve("log")).hasContent("abc");
+    assertThat(cluster.node(mnt).lentBytes()).as("what the stand-in lends").isEqualTo(256 * MIB);
   }
 }

@@ -199,17 +199,22 @@ class KubernetesIT {
   @Test
   @Order(4)
   void inlineVolumesLeaveNothing() throws Exception {
+    for (int i = 0; i < 8; i++) {
+      long start = System.currentTimeMillis();
+      String volume = i % 2 == 0 ? INLINE : "emptyDir: {}";
+      kube.start(pod("timed", 1, volume, "date +%s%3N; " + IDLE));
+      System.out.printf(
+          "ms to start a pod: %d with %s%n",
+          Long.parseLong(kube.sh("kubectl logs -f timed --limit-bytes 13")) - start, volume);
+      kube.removeWorkloads();
+    }
     for (int wave = 0; wave < 4; wave++) {
       kube.start(
           IntStream.range(25 * wave, 25 * (wave + 1))
               .mapToObj(
                   i -> pod("inline-" + i, 1 + i % 2, INLINE, "head -c 1M /dev/zero >/v/f; " + IDLE))
               .collect(Collectors.joining()));
-      if (wave == 0) {
-        System.out.print(
-            kube.sh(
-                "kubectl get --raw /api/v1/nodes/node-2/proxy/metrics | grep -E '^csi_operations_seconds_(sum|count).*NodePublish'"));
-      }
+
       if (wave == 1) {
         kube.sh("kubectl delete pod -l of=test --wait=false");
         kube.kube("restart-kubelet", 1);

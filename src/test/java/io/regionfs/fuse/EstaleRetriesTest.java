@@ -169,4 +169,14 @@ class EstaleRetriesTest {
     assertThat(retries.readLink(request(5, second.value()))).asString().isEqualTo("two");
     assertThatThrownBy(() -> retries.attributes(request(3, 99))).isInstanceOf(FsException.class);
   }
+
+  @Test
+  void theLateEndOfARequestDoesNotEndTheNextCall() {
+    long ofUnlink = retries.mark();
+    assertThat(told(3, 99)).isEqualTo(Errno.ESTALE);
+    retries.afterReply(RequestBuilder.PID, 10, ofUnlink);
+    assertThat(retries.mayRestart(RequestBuilder.PID)).isFalse();
+    retries.afterReply(RequestBuilder.PID, 11, retries.mark());
+    assertThat(retries.mayRestart(RequestBuilder.PID)).isTrue();
+  }
 }

@@ -50,6 +50,10 @@ class MemoryGroupTest {
     write(top + "stat", "cache 1\ntotal_inactive_file " + 4 * MIB);
     List<MemoryGroup> groups = MemoryGroup.of(root, "self");
     assertThat(groups).extracting(MemoryGroup::freeBytes).containsExactly(58 * MIB);
+    write("proc/7/cgroup", "4:memory:/docker/1");
+    write("proc/8/cgroup", "4:memory:/docker/2");
+    assertThat(MemoryGroup.of(root, "7")).isEqualTo(groups);
+    assertThat(MemoryGroup.of(root, "8")).as("of another container").isEmpty();
     write(top + "limit_in_bytes", 9223372036854771712L);
     assertThat(MemoryGroup.of(root, "self")).isEmpty();
   }

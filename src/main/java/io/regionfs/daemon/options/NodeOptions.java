@@ -52,11 +52,19 @@ public record NodeOptions(
 
   /** The same options with the address that the node has found. */
   public NodeOptions listeningAt(InetSocketAddress address) {
+    return with(address, memoryBytes);
+  }
+
+  public NodeOptions lending(long bytes) {
+    return with(listen, bytes);
+  }
+
+  private NodeOptions with(@Nullable InetSocketAddress address, long bytes) {
     return new NodeOptions(
         mountPoint,
         metadata,
         address,
-        memoryBytes,
+        bytes,
         memoryDirectory,
         hugePages,
         stateDirectory,
