@@ -1,6 +1,5 @@
 package io.regionfs.fuse;
 
-
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
