@@ -7,13 +7,19 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.epoll.EpollEventLoopGroup;
 import io.netty.channel.epoll.EpollServerDomainSocketChannel;
 import io.netty.channel.unix.DomainSocketAddress;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.NativeText;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.logging.Level;
 import java.util.logging.Logger;
@@ -28,6 +34,10 @@ public final class CsiDriver implements AutoCloseable {
 
   private final EpollEventLoopGroup loop = new EpollEventLoopGroup(1, DaemonThreads.named("csi"));
   private final List<Server> servers = new ArrayList<>();
+
+  /** With their inodes. */
+  private final Map<Path, Long> sockets = new HashMap<>();
+
   private final HostMount mount;
   private final Claims claims;
   private final InlineVolumes inline;
@@ -64,21 +74,33 @@ public final class CsiDriver implements AutoCloseable {
         new RegistrationService(endpoint));
   }
 
-  /** netty replaces the socket of an earlier driver, and removes its own at the end. */
+  /**
+   * netty removes its path at the end, when that may be the next driver's. So it gets one of its
+   * own.
+   */
   private void serve(Path socket, BindableService... services) throws IOException {
+    Path bound = socket.resolveSibling("." + ProcessHandle.current().pid());
     NettyServerBuilder server =
-        NettyServerBuilder.forAddress(new DomainSocketAddress(socket.toString()))
+        NettyServerBuilder.forAddress(new DomainSocketAddress(bound.toString()))
             .channelType(EpollServerDomainSocketChannel.class)
             .withChildOption(ChannelOption.SO_KEEPALIVE, null)
             .bossEventLoopGroup(loop)
             .workerEventLoopGroup(loop);
     List.of(services).forEach(server::addService);
     servers.add(server.build().start());
-    Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
+    Files.setPosixFilePermissions(bound, PosixFilePermissions.fromString("rw-------"));
+    sockets.put(socket, FilesAt.stat(NativeText.of(bound)).inode());
+    Files.move(bound, socket, StandardCopyOption.ATOMIC_MOVE);
   }
 
   @Override
-  public void close() {
+  public void close() throws IOException {
+    for (Map.Entry<Path, Long> socket : sockets.entrySet()) {
+      FileStat found = FilesAt.statIfThere(FilesAt.AT_FDCWD, NativeText.of(socket.getKey()));
+      if (found != null && found.inode() == socket.getValue()) {
+        Files.delete(socket.getKey());
+      }
+    }
     servers.forEach(Server::shutdown);
     try {
       for (Server server : servers) {

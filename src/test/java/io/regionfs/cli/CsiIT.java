@@ -305,6 +305,19 @@ class CsiIT extends SharedCluster {
     assertThat(csi.stats("hurt", target).getVolumeCondition().getAbnormal()).isFalse();
   }
 
+  @Test
+  void aDriverThatEndsLateLeavesTheSocketsOfTheNext() throws Exception {
+    Path socket = cluster.directory.resolve("plugins_registry/csi.regionfs.io-reg.sock");
+    await(() -> Files.exists(socket));
+    Object inode = Files.getAttribute(socket, "unix:ino");
+    Process earlier = pod("driver");
+    startPod("driver");
+    await(() -> !Files.getAttribute(socket, "unix:ino").equals(inode));
+    earlier.destroy();
+    assertThat(earlier.waitFor()).isZero();
+    theKubeletFindsTheDriver();
+  }
+
   private void awaitServedBy(String role) {
     await(
         "the node runs in " + role,
@@ -327,9 +340,7 @@ class CsiIT extends SharedCluster {
       assertThat(pod("driver").waitFor()).isZero();
       file.write('b');
       startPod("driver");
-      await(
-          "the driver has the connection",
-          () -> sh("ls -l /proc/" + pod("driver").pid() + "/fd").out().contains("/dev/fuse"));
+      awaitConnectionAtDriver();
       String container =
           Stream.concat(Stream.of(pod("mount").toHandle()), pod("mount").descendants())
               .map(one -> " " + one.pid())
@@ -340,5 +351,11 @@ class CsiIT extends SharedCluster {
     }
     assertThat(target.resolve("log")).hasContent("abc");
     assertThat(cluster.node(mnt).lentBytes()).as("what the stand-in lends").isEqualTo(256 * MIB);
+  }
+
+  private void awaitConnectionAtDriver() {
+    await(
+        "the driver has the connection",
+        () -> sh("ls -l /proc/" + pod("driver").pid() + "/fd").out().contains("/dev/fuse"));
   }
 }

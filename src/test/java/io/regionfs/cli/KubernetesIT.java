@@ -155,7 +155,7 @@ class KubernetesIT {
     report("kills of the node's container");
     String secret = "kubectl -n regionfs get secret regionfs-secret -o jsonpath={.data}";
     String before = kube.sh(secret);
-    kube.sh(UPGRADE + "--set meta.cpu=90m,node.overhead=900Mi");
+    kube.sh(UPGRADE + "--set meta.cpu=90m,node.overhead=512Mi,node.memory=1Gi");
     assertThat(kube.sh(secret)).isEqualTo(before);
     report("helm upgrade");
     long leader =
@@ -339,6 +339,10 @@ class KubernetesIT {
         .get(manual().size() - 1)
         .replacing("kubectl delete", "kubectl delete --ignore-not-found")
         .run(kube::run);
+    assertNothingIsLeft();
+  }
+
+  private void assertNothingIsLeft() throws Exception {
     for (String node : kube.sh("kubectl get node -o name").lines().toList()) {
       assertThat(
               kube.onNode(
@@ -348,5 +352,25 @@ class KubernetesIT {
     }
     awaitPassed(
         () -> assertThat(kube.sh("kubectl -n regionfs get pod,pvc,secret -o name")).isEmpty());
+  }
+
+  @Test
+  @Order(10)
+  void plainManifestsInstallAndUninstallAgain() throws Exception {
+    String template =
+        "helm template regionfs regionfs-*.tgz -n regionfs --set meta.replicas=1,encrypt=true ";
+    kube.sh(template + "| kubectl apply -f -"); // with the hook, by mistake
+    kube.sh(
+        "kubectl -n regionfs wait job/regionfs-uninstall --for=condition=Failed --timeout=2m; kubectl -n regionfs delete job --all");
+    kube.start(pod("again", 1, kube.claim("again", "8Mi"), IDLE));
+    assertThat(kube.inPod("again", "echo new >/v/f; cat /v/f").out()).isEqualTo("new\n");
+    kube.removeWorkloads();
+    kube.sh(
+        template
+            + "-s templates/uninstall.yaml --set uninstallWithoutHelm=true | kubectl apply -f -");
+    kube.sh(
+        "kubectl -n regionfs wait job/regionfs-uninstall --for=condition=Complete --timeout=3m");
+    kube.sh(template + "| kubectl delete -f -");
+    assertNothingIsLeft();
   }
 }
