@@ -66,6 +66,14 @@ final class LimitedTree {
       if (e.errno() == Errno.EDQUOT || Directory.isHolderAway(e) || Directory.isReleased(e)) {
         return;
       }
+      // In a tree that evicts, a file's home may be another host, which can be lost before the file
+      // has a copy.
+      if (evicts
+          && expiries.getAsLong() > 0
+          && e.errno() == Errno.EIO
+          && e.detail().endsWith("is not alive")) {
+        return;
+      }
       throw e;
     }
     files.add(file);

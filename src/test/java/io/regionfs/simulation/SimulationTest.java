@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 class SimulationTest {
   static LongStream seeds() {
-    return LongStream.rangeClosed(1, Rounds.of(50, 500));
+    return LongStream.concat(LongStream.rangeClosed(1, Rounds.of(50, 500)), LongStream.of(100_536));
   }
 
   @ParameterizedTest
