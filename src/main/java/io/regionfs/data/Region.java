@@ -63,6 +63,14 @@ public interface Region extends AutoCloseable {
   }
 
   /**
+   * The same for a backup, which forgets ids when its node restarts. So it refuses the append with
+   * EIO unless it has this size, or knows the id.
+   */
+  default long appendAt(long size, TransferBuffer source, int position, int length, long id) {
+    return append(source, position, length, id);
+  }
+
+  /**
    * The offset of an append whose answer has not arrived; negative if it was not made. EIO if that
    * cannot be known.
    */

@@ -38,15 +38,15 @@ final class RemoteAppender {
   }
 
   /** As {@link Region#append(TransferBuffer, int, int, long)}. */
-  long append(int length, Local local, long id) {
+  long append(HomeCall.Builder call, int length, Local local, long id) {
     if (length <= MAX_INLINE_BYTES) {
       Append append =
           Append.newBuilder().setData(ForwardedWriter.copyOf(local, length)).setId(id).build();
-      HomeReply reply = region.untilAnswered(HomeCall.newBuilder().setAppend(append), length);
+      HomeReply reply = region.untilAnswered(call.setAppend(append), length);
       region.transfers().traffic().calls().written(length);
       return reply.getAppend().getOffset();
     }
-    return appendStaged(length, local, id);
+    return appendStaged(call, length, local, id);
   }
 
   /** The answer has no token if the home orders appends. */
@@ -74,14 +74,13 @@ final class RemoteAppender {
   }
 
   /** Appends through memory that the home provides. The home then writes all bytes at once. */
-  private long appendStaged(int length, Local local, long id) {
+  private long appendStaged(HomeCall.Builder call, int length, Local local, long id) {
     while (true) {
       Store staged =
           region.untilDone(transfer -> ForwardedWriter.stageAppend(transfer, length, local));
       try {
         HomeReply reply =
-            region.untilAnswered(
-                HomeCall.newBuilder().setStore(staged.toBuilder().setId(id)), length);
+            region.untilAnswered(call.clone().setStore(staged.toBuilder().setId(id)), length);
         region.noteStored(reply);
         return reply.getAppend().getOffset();
       } catch (FsException e) {

@@ -314,10 +314,15 @@ final class RemoteRegion implements Region {
 
   @Override
   public long append(TransferBuffer source, int position, int length, long id) {
-    long offset = appender.append(length, local(source, position, length), id);
-    if (target.copy() != 0) {
-      writer.noteSequence(offset, length); // the primary reserves memory before each append
-    }
+    return appender.append(HomeCall.newBuilder(), length, local(source, position, length), id);
+  }
+
+  @Override
+  public long appendAt(long size, TransferBuffer source, int position, int length, long id) {
+    long offset =
+        appender.append(
+            HomeCall.newBuilder().setAppendAt(size), length, local(source, position, length), id);
+    writer.noteSequence(offset, length); // the primary reserves memory before each append
     return offset;
   }
 

@@ -371,6 +371,11 @@ final class DataCalls {
 
   /** EIO if an earlier process may have made an append that is repeated, and has left no record. */
   private void requireKnownOutcome(HomeCall call, LentRegion region, long id) {
+    if (call.hasAppendAt()
+        && call.getAppendAt() != region.slot().size()
+        && region.changes().appends().find(id) == null) {
+      throw new FsException(Errno.EIO, "the copy has another size");
+    }
     if (id != 0 && call.getUnansweredNanos() > 0) {
       long unused =
           logFor(call).find(region, new AppendQuery(id, call.getUnansweredNanos(), false, false));

@@ -122,13 +122,12 @@ final class JournaledBackup implements Region {
 
   /** If the record has arrived although the journal failed, the backup knows the id. */
   @Override
-  public long append(TransferBuffer source, int position, int length, long id) {
-    long end = slot.size();
+  public long appendAt(long end, TransferBuffer source, int position, int length, long id) {
     return id != 0
             && staysSmall(end, length)
             && tryJournal(data(end, source.address() + position, length).setAppend(id))
         ? end
-        : direct().append(source, position, length, id);
+        : direct().appendAt(end, source, position, length, id);
   }
 
   @Override

@@ -526,7 +526,7 @@ public final class PrimaryReplica implements ChangeOrder {
           at(
               backups.stream().filter(Backup::isInSync).toList(),
               backup -> {
-                if (backup.append(buffer, 0, length, id) != end) {
+                if (backup.appendAt(end, buffer, 0, length, id) != end) {
                   throw new FsException(Errno.EIO, "the copy has another size");
                 }
               });

@@ -240,13 +240,17 @@ class KubernetesIT {
   @Test
   @Order(5)
   void aPodDoesTheSameWorkAsItsHost() throws Exception {
-    kube.start(pod("speed", 1, kube.claim("speed", "1Gi"), IDLE));
+    // As the same user, and with the same weight at the processors.
+    kube.start(
+        pod("speed", 1, kube.claim("speed", "1Gi"), IDLE)
+            .replace("runAsUser: 1000", "runAsUser: 0")
+            .replace("limits: {memory: 48Mi}", "requests: {cpu: 1}"));
     String directory =
         MOUNT
             + "/volumes/"
             + kube.sh("kubectl get pvc speed -o jsonpath={.spec.volumeName}")
             + "/data";
-    for (int round = 0; round < 7; round++) {
+    for (int round = 0; round < 11; round++) {
       System.out.printf(
           "seconds for small files and dd: pod %s, host %s",
           kube.inPod("speed", "python3 /srv/speed.py /v").succeeded().out().strip(),
@@ -370,7 +374,7 @@ class KubernetesIT {
             + "-s templates/uninstall.yaml --set uninstallWithoutHelm=true | kubectl apply -f -");
     kube.sh(
         "kubectl -n regionfs wait job/regionfs-uninstall --for=condition=Complete --timeout=3m");
-    kube.sh(template + "| kubectl delete -f -");
+    kube.sh(template + "| kubectl delete --ignore-not-found -f -");
     assertNothingIsLeft();
   }
 }

@@ -143,4 +143,36 @@ class RepeatedWritesTest extends WorstMoments {
       assertThat(home.read(own, 0, 8)).containsExactly(1);
     }
   }
+
+  @ParameterizedTest
+  @ValueSource(ints = {8, 32 << 10})
+  @SuppressWarnings("MustBeClosedChecker") // the killed process never closes
+  void aRestartedBackupDoesNotMakeAnAppendAgain(int length) {
+    Program home = new Program(start(2).get(0));
+    NodeHost primary = cluster.nodes.get(0);
+    NodeHost backup = cluster.nodes.get(1);
+    InodeId file = makeFile(home.node, directory(home.node, "replicas", "2"));
+    OpenFile own = open(home.node, file);
+    Predicate<Network.Call> append =
+        call -> call.request().getHome().hasAppend() || call.request().getHome().hasStore();
+    Runnable release = cluster.network.hold(append);
+    primary.process().execute(() -> home.write(own, 0, length, 1, true));
+    cluster.pass(Duration.ofMillis(50));
+    Runnable answer = cluster.network.cut(backup.name, primary.name);
+    release.run();
+    cluster.pass(Duration.ofMillis(50));
+    backup.kill();
+    cluster.startAgain(backup);
+    // The service never hears that the backup is given up.
+    var unused =
+        cluster.network.drop(
+            call -> call.from().equals(primary.name) && call.request().hasOperation());
+    List<Network.Call> repeated = cluster.network.record(append);
+    answer.run();
+    cluster.await(() -> !repeated.isEmpty(), () -> "the append is not repeated");
+    cluster.pass(Duration.ofMillis(50));
+    primary.kill();
+    cluster.pass(Duration.ofSeconds(20));
+    assertThat(backup.node().files().attributes(file).size()).isEqualTo(length);
+  }
 }
