@@ -66,10 +66,9 @@ final class LimitedTree {
       if (e.errno() == Errno.EDQUOT || Directory.isHolderAway(e) || Directory.isReleased(e)) {
         return;
       }
-      // In a tree that evicts, a file's home may be another host, which can be lost before the file
-      // has a copy.
-      if (evicts
-          && expiries.getAsLong() > 0
+      // A home can be lost before a new file has its copies. It is another host than the maker if
+      // the tree evicts, or if the maker has lost its lease too.
+      if (expiries.getAsLong() >= (evicts ? 1 : 2)
           && e.errno() == Errno.EIO
           && e.detail().endsWith("is not alive")) {
         return;
