@@ -175,8 +175,8 @@ public final class Supervisor {
     }
     if (leaving) {
       if (!held && child != null) {
-        stop(child.toHandle());
-      } // a mount that cannot be restarted
+        stop(child.toHandle()); // a mount that cannot be restarted
+      }
       return false;
     }
     startIfNeeded(held, locks);
@@ -232,8 +232,8 @@ public final class Supervisor {
       if (note().node() != successor.pid()) {
         successor.destroyForcibly();
         if (!note().isHeld()) {
-          return;
-        } // the other container was killed meanwhile
+          return; // the other container was killed meanwhile
+        }
         throw e;
       }
     }

@@ -77,16 +77,10 @@ public final class Descriptors {
 
   /** Duplicates a descriptor of another process, which takes the right to trace it. */
   public static int copyFrom(long process, int descriptor) throws IOException {
-    long handle = LibC.INSTANCE.syscall(SYS_PIDFD_OPEN, process, 0, 0, 0, 0, 0);
-    if (handle < 0) {
-      throw FilesAt.failure();
-    }
+    long handle = FilesAt.checked(LibC.INSTANCE.syscall(SYS_PIDFD_OPEN, process, 0, 0, 0, 0, 0));
     try {
       long copy = LibC.INSTANCE.syscall(SYS_PIDFD_GETFD, handle, descriptor, 0, 0, 0, 0);
-      if (copy < 0) {
-        throw FilesAt.failure();
-      }
-      return (int) copy;
+      return (int) FilesAt.checked(copy);
     } finally {
       LibC.INSTANCE.close((int) handle);
     }
