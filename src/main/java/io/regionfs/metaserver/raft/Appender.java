@@ -120,6 +120,11 @@ final class Appender {
     return entry;
   }
 
+  /** Whether an entry is being appended, and no other one waits for the disk. */
+  synchronized boolean hasOneEntry() {
+    return inFlight.size() == 1;
+  }
+
   private synchronized void ended(Entry entry) {
     if (inFlight.remove(entry)) {
       send();

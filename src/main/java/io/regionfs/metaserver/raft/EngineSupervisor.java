@@ -106,15 +106,20 @@ final class EngineSupervisor implements LogStateMachine.Events {
     LogStateMachine fresh = new LogStateMachine(replica, snapshots, leaders, this);
     machine = fresh;
     broken = false;
-    Engine.open(
-        options,
-        fresh,
-        snapshots,
-        opening -> {
-          engine = opening;
-          appender.attach(opening.node());
-          barriers.attach(opening.node());
-        });
+    Engine opened =
+        Engine.open(
+            options,
+            fresh,
+            snapshots,
+            opening -> {
+              engine = opening;
+              appender.attach(opening.node());
+              barriers.attach(opening.node());
+            });
+    // Without other voters, the thread that writes the log learns of each commit. The threads that
+    // hear from others hold locks.
+
+    DirectCommits.install(opened.node(), () -> alone && appender.hasOneEntry());
   }
 
   @Override
