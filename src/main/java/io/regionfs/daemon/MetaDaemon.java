@@ -285,7 +285,9 @@ public final class MetaDaemon implements ServingProcess {
       MetadataReplica running = replica;
       if (member != null && running != null) {
         awaitMembership(member, running);
-        new ReplicaRegistration(member, List.copyOf(with.replicas().values())).carryOut();
+        new ReplicaRegistration(
+                member, List.copyOf(with.replicas().values()), /* waitsForRoom= */ true)
+            .carryOut();
         registered = true;
         LOG.info("Replica {} is registered", member.id());
       }

@@ -424,7 +424,12 @@ public final class Node implements ServingProcess {
     EmbeddedMetadata own =
         lifetimes.add(
             "metadata service",
-            EmbeddedMetadata.open(options.stateDirectory(), address, transports.calls(), registry));
+            EmbeddedMetadata.open(
+                options.stateDirectory(),
+                address,
+                transports.calls(),
+                registry,
+                succession != null));
     embedded = own;
     state.keepsNames(true);
     lifetimes.add("names of a mount that did not start", () -> forgetNames(state, own));

@@ -66,6 +66,7 @@ final class Admission {
       case OPEN_SESSION, END_SESSIONS, ADD_NODE, EXPIRE_NODE, END_LAPSED_WRITES, FORGET_NODE ->
           true;
       case CHANGE_LAYOUT, TAKE_HOME, SET_COPIES -> true;
+      case FOUND, ADD_REPLICA -> true; // each start of a replica repeats them
       default -> false;
     };
   }

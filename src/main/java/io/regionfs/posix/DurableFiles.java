@@ -2,7 +2,9 @@ package io.regionfs.posix;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -33,6 +35,11 @@ public final class DurableFiles {
       if (fsync) {
         out.force(true);
       }
+    } catch (FileSystemException | ClosedByInterruptException e) {
+      throw e;
+    } catch (IOException e) { // a failed write does not name its file
+      throw (IOException)
+          new FileSystemException(fresh.toString(), null, e.getMessage()).initCause(e);
     }
     Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     Path directory = file.toAbsolutePath().getParent();

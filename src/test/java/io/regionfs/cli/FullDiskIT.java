@@ -43,23 +43,12 @@ class FullDiskIT {
   @Test
   void withoutRoomNothingChangesAndStatusSaysSo() throws Exception {
     String address = FabricUnderTest.address() + ":" + ClusterFixture.freePort(FIRST_PORT);
-    Path state = disk.resolve("state");
-    mounts
-        .regionfs(
-            "meta",
-            "--listen",
-            address,
-            "--state-dir",
-            state,
-            "--min-free",
-            "16M",
-            FabricUnderTest.option())
-        .succeeded();
+    startReplica(address);
     Path mnt = mounts.newMountPoint("a");
     mounts.mount(mnt, "--meta", address).succeeded();
     Files.createDirectory(mnt.resolve("before"));
-    Path filler = disk.resolve("filler");
-    mounts.shell.run("sh", "-c", "head -c 200M /dev/zero >" + filler);
+    Path filler = fill();
+
     await("no change is taken", () -> !tryToMake(mnt.resolve("during")));
     assertThatThrownBy(() -> Files.createDirectory(mnt.resolve("other")))
         .hasMessageContaining("No space left");
@@ -72,6 +61,80 @@ class FullDiskIT {
     await("it goes on by itself", () -> tryToMake(mnt.resolve("after")));
     assertThat(mounts.regionfs("status", mnt).succeeded().out()).doesNotContain("TROUBLE");
     mounts.regionfs("umount", mnt).succeeded();
+  }
+
+  @Test
+  void aServiceStartsOnADiskThatFilledWhileItWasDown() throws Exception {
+    Path state = disk.resolve("state");
+    Path mnt = mounts.newMountPoint("a");
+    String address = FabricUnderTest.address() + ":" + ClusterFixture.freePort(FIRST_PORT);
+    startReplica(address);
+    mounts.mount(mnt, "--meta", address, "-o", "dirsync").succeeded();
+    Files.createDirectory(mnt.resolve("before"));
+    await("it has its reserve", () -> state.resolve("log/reserve").toFile().length() == 24 << 20);
+    ClusterFixture.killReplica(state);
+    fill();
+
+    startReplica(address);
+
+    Files.delete(mnt.resolve("before"));
+    assertThat(mnt).isEmptyDirectory();
+    mounts.regionfs("umount", mnt).succeeded();
+  }
+
+  @Test
+  void aMountWithItsOwnServiceStartsFromTheReserveOrSaysThatThereIsNoRoom() throws Exception {
+    mounts.shell.run("mount", "-o", "remount,size=120m", disk).succeeded();
+    Path state = disk.resolve("own");
+    Path mnt = mounts.newMountPoint("a");
+    Object[] mount =
+        Shell.words(
+            FabricUnderTest.mountOptions().toArray(),
+            "mount",
+            mnt,
+            "--state-dir",
+            state,
+            "--memory=16M");
+    mounts.regionfs(mount).succeeded();
+    Files.createDirectory(mnt.resolve("before"));
+    await(
+        "it has its reserve",
+        () -> state.resolve("metadata/log/reserve").toFile().length() == 24 << 20);
+    mounts.regionfs("umount", mnt).succeeded();
+
+    fill();
+    mounts.regionfs(mount).succeeded();
+    mounts.regionfs("umount", mnt).succeeded();
+
+    Path filler = fill();
+    mounts.shell.run("truncate", "--size=-12M", filler).succeeded(); // enough to open the log
+    assertThat(mounts.regionfs(mount).err()).contains("no room for the log");
+
+    Files.delete(filler);
+    mounts.regionfs(mount).succeeded();
+    assertThat(mnt.resolve("before")).isDirectory();
+    mounts.regionfs("umount", "--discard", mnt).succeeded();
+  }
+
+  private void startReplica(String address) throws Exception {
+    Path state = disk.resolve("state");
+    mounts
+        .regionfs(
+            "meta",
+            "--listen",
+            address,
+            "--state-dir",
+            state,
+            "--min-free",
+            "16M",
+            FabricUnderTest.option())
+        .succeeded();
+  }
+
+  private Path fill() throws Exception {
+    Path filler = disk.resolve("filler");
+    mounts.shell.run("sh", "-c", "head -c 200M /dev/zero >" + filler);
+    return filler;
   }
 
   /** Makes the directory and removes it again. */

@@ -49,16 +49,22 @@ public final class EmbeddedMetadata implements AutoCloseable {
    *
    * @param address the address for calls of other hosts
    * @param recalls the transport for calls from the service to nodes
+   * @param waitsForRoom whether to wait while the disk is full, as for a mount that is in use
    * @throws IOException if the stored data cannot be read; the message says what to do
    */
   @MustBeClosed
   public static EmbeddedMetadata open(
-      Path stateDirectory, InetSocketAddress address, RpcTransport recalls, MeterRegistry registry)
+      Path stateDirectory,
+      InetSocketAddress address,
+      RpcTransport recalls,
+      MeterRegistry registry,
+      boolean waitsForRoom)
       throws IOException, InterruptedException {
     Lifetimes lifetimes = new Lifetimes();
     boolean opened = false;
     try {
-      EmbeddedMetadata metadata = start(stateDirectory, address, recalls, registry, lifetimes);
+      EmbeddedMetadata metadata =
+          start(stateDirectory, address, recalls, registry, waitsForRoom, lifetimes);
       opened = true;
       return metadata;
     } finally {
@@ -74,6 +80,7 @@ public final class EmbeddedMetadata implements AutoCloseable {
       InetSocketAddress address,
       RpcTransport recalls,
       MeterRegistry registry,
+      boolean waitsForRoom,
       Lifetimes lifetimes)
       throws IOException, InterruptedException {
     Path directory = Directories.makePrivate(stateDirectory.resolve(KeptFiles.METADATA));
@@ -95,7 +102,7 @@ public final class EmbeddedMetadata implements AutoCloseable {
     LocalTransport local = lifetimes.add("local calls", new LocalTransport());
     lifetimes.add("local metadata", local.serve(address, replica));
     RpcClient client = lifetimes.add("metadata calls", local.client(address));
-    new ReplicaRegistration(identity, List.of(client)).carryOut();
+    new ReplicaRegistration(identity, List.of(client), waitsForRoom).carryOut();
     return new EmbeddedMetadata(stateDirectory, lifetimes, replica, client);
   }
 

@@ -33,14 +33,18 @@ public final class ReplicaRegistration {
 
   private final ReplicaIdentity identity;
   private final List<RpcClient> replicas;
+  private final boolean waitsForRoom;
   private final long client = new SecureRandom().nextLong() | 1;
   private long sequence;
   private int current;
 
   /**
    * @param replicas clients for all replicas, including this one; the caller closes them
+   * @param waitsForRoom whether to wait, rather than fail, while the log has no room
    */
-  public ReplicaRegistration(ReplicaIdentity identity, List<RpcClient> replicas) {
+  public ReplicaRegistration(
+      ReplicaIdentity identity, List<RpcClient> replicas, boolean waitsForRoom) {
+    this.waitsForRoom = waitsForRoom;
     this.identity = identity;
     this.replicas = List.copyOf(replicas);
   }
@@ -90,9 +94,11 @@ public final class ReplicaRegistration {
     }
   }
 
-  /** Other errors are temporary, for example a full disk or a change of the leader. */
-  private static boolean isFinal(Reply reply) {
-    return reply.getErrno() == Errno.EEXIST.code() || reply.getErrno() == Errno.EINVAL.code();
+  /** Other errors are temporary, for example a change of the leader. */
+  private boolean isFinal(Reply reply) {
+    return reply.getErrno() == Errno.EEXIST.code()
+        || reply.getErrno() == Errno.EINVAL.code()
+        || (reply.getErrno() == Errno.ENOSPC.code() && !waitsForRoom);
   }
 
   private @Nullable Reply attempt(Request request) throws InterruptedException {

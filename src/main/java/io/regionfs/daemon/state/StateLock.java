@@ -2,6 +2,7 @@ package io.regionfs.daemon.state;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.admin.CommandException;
+import io.regionfs.metaserver.raft.LogDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -53,6 +54,10 @@ public final class StateLock implements AutoCloseable {
         channel.close();
         throw new CommandException(file + " is not RegionFS's: give another --state-dir");
       }
+      // This is the first write of a replica, and of a node that has the metadata service.
+      LogDirectory.makeRoomToStart(stateDirectory.resolve(ReplicaIdentity.LOG));
+      LogDirectory.makeRoomToStart(
+          stateDirectory.resolve(KeptFiles.METADATA).resolve(ReplicaIdentity.LOG));
       channel.truncate(0);
       byte[] pid = Long.toString(ProcessHandle.current().pid()).getBytes(StandardCharsets.US_ASCII);
       channel.write(ByteBuffer.wrap(pid), 0);

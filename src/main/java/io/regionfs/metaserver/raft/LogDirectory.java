@@ -109,6 +109,15 @@ public final class LogDirectory {
     }
   }
 
+  /** On a full disk, deletes the reserve of the log in this directory, if there is one. */
+  public static void makeRoomToStart(Path directory) throws IOException {
+    if (Files.exists(directory.resolve(OWNER))
+        && holdsState(directory)
+        && directory.toFile().getUsableSpace() < DiskSpace.FLOOR_BYTES) {
+      Files.deleteIfExists(directory.resolve(RESERVE));
+    }
+  }
+
   private static CorruptLogException missing(Path part) {
     return new CorruptLogException(part, "it is missing");
   }
