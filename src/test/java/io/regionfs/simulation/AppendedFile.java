@@ -47,7 +47,7 @@ final class AppendedFile extends SharedFile {
     } else if (choice % 2 == 0) {
       readAll(program, file);
     } else {
-      poll(program, file);
+      poll(program);
     }
   }
 
@@ -69,7 +69,7 @@ final class AppendedFile extends SharedFile {
   }
 
   @Override
-  void poll(Program program, OpenFile file) {
+  void poll(Program program) {
     InodeId own = Objects.requireNonNull(inode);
     long least = acknowledgedBytes;
     tell(program, "stat ...");

@@ -13,6 +13,9 @@ final class Faults {
   /** So long after a fault, hosts may not have noticed that it is over. */
   private static final Duration AFTERMATH = Duration.ofSeconds(12);
 
+  private static final Duration ONE_WAY_FOR = Duration.ofMillis(500);
+  private static final Duration CONGESTED_FOR = Duration.ofSeconds(4);
+
   private enum Kind {
     ISOLATION,
     APART_FROM_SERVICE,
@@ -64,7 +67,12 @@ final class Faults {
         Collections.nCopies(
             2,
             scheduler.oneOf(
-                List.of(Kind.KILL, Kind.KILL, Kind.ISOLATION, Kind.APART_FROM_SERVICE))));
+                List.of(
+                    Kind.KILL,
+                    Kind.KILL,
+                    Kind.ISOLATION,
+                    Kind.APART_FROM_SERVICE,
+                    Kind.APART_FROM_SERVICE))));
     Stream.of(Kind.values()).filter(kind -> scheduler.oneIn(3)).forEach(kinds::add);
     longestPause = Duration.ofSeconds(1 + scheduler.random.nextInt(5));
     mostAtOnce = scheduler.oneOf(List.of(1, 1, 2, 2, 5));
@@ -199,21 +207,42 @@ final class Faults {
     return node.membership().lostLeases() != lostLeases || (consensus.expiries() > 0 && !isCalm());
   }
 
+  /**
+   * A link often fails in one direction first, so that calls are carried out but not answered. And
+   * it is often congested when it is back.
+   */
   private Runnable separate(Host host, List<? extends Host> others) {
     List<Runnable> cuts = new ArrayList<>();
-    for (Host other : others) {
-      cuts.add(network.cut(host.name, other.name));
-      cuts.add(network.cut(other.name, host.name));
-    }
-    return () -> cuts.forEach(Runnable::run);
+    others.forEach(other -> cuts.add(network.cut(other.name, host.name)));
+    scheduler.after(
+        scheduler.oneIn(2) ? 0 : scheduler.random.nextLong(ONE_WAY_FOR.toNanos()),
+        () -> {
+          if (!cuts.isEmpty()) {
+            others.forEach(other -> cuts.add(network.cut(host.name, other.name)));
+          }
+        });
+    return () -> {
+      cuts.forEach(Runnable::run);
+      cuts.clear();
+      if (scheduler.oneIn(2)) {
+        scheduler.story.tell("", "calls of " + host + " are slow for a while");
+        scheduler.after(CONGESTED_FOR.toNanos(), network.congest(host.name));
+      }
+    };
   }
 
   private void inflict(Kind kind, Host host, Host peer) {
     SimulatedProcess process = host.process();
     switch (kind) {
-      case ISOLATION -> lasting(host.name + " is cut off", network.isolate(host.name));
-      case APART_FROM_SERVICE ->
-          lasting(host.name + " and the service are apart", separate(host, cluster.replicas));
+      case ISOLATION -> lasting(host.name + " is cut off", separate(host, cluster.hosts()));
+      case APART_FROM_SERVICE -> {
+        // A short cut only delays calls, as other faults do.
+        Host victim = host instanceof NodeHost || scheduler.oneIn(4) ? host : peer;
+        lasting(
+            victim + " and the service are apart",
+            separate(victim, cluster.replicas),
+            Math.max(someDuration(), someDuration()));
+      }
       case CUT ->
           lasting(host.name + " and " + peer.name + " are apart", separate(host, List.of(peer)));
       case ONE_WAY_CUT ->

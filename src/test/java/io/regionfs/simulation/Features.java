@@ -65,6 +65,11 @@ record Features(
     return loads.stream().filter(load -> load.compareTo(Load.APPENDS) >= 0).toList();
   }
 
+  /** Whether programs also use the {@link LockFile}. It would draw faults away from writes. */
+  boolean locksRanges() {
+    return fileLoads().isEmpty() || loads.size() > 1;
+  }
+
   long memoryBytes() {
     return scarce ? 1 << 20 : 64 << 20;
   }

@@ -31,7 +31,7 @@ final class FileTree {
   private final Faults faults;
   private final InodeId top;
   private final List<InodeId> directories = new ArrayList<>();
-  private final int mostFiles;
+  final int mostFiles;
   private final int replacedOneIn;
 
   /** The longest rests that an open may get. With only one, the calls of all programs alternate. */
@@ -126,18 +126,23 @@ final class FileTree {
   }
 
   /** Keeps a file open for as long as others use it. */
-  void follow(Program program) throws InterruptedException {
-    if (current.isEmpty()) {
+  void follow(Program program, int index) throws InterruptedException {
+    if (index >= current.size()) {
       return;
     }
-    SharedFile file = scheduler.oneOf(current);
+    SharedFile file = current.get(index);
+    boolean reads = scheduler.oneIn(4);
     tolerate(
         program,
         file,
         () -> {
           try (OpenFile opened = open(program, file, false)) {
             while (current.contains(file) && !faults.areOver()) {
-              file.poll(program, opened);
+              if (reads) {
+                file.readAll(program, opened);
+              } else {
+                file.poll(program);
+              }
               faults.rest(
                   program.node.process(),
                   scheduler.someNanos(Duration.ofMillis(100), Duration.ofSeconds(2)));

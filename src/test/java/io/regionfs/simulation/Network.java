@@ -29,6 +29,7 @@ public final class Network {
   private static final Duration SLICE = Duration.ofMillis(100);
   private static final Duration FASTEST = Duration.ofNanos(20_000);
   private static final Duration HELD_FOR = Duration.ofMillis(200);
+  private static final Duration MOST_CONGESTION = Duration.ofMillis(600);
 
   private static final class Server implements RpcServer {
     final SimulatedProcess process;
@@ -85,6 +86,7 @@ public final class Network {
   private final List<Interceptor> interceptors = new ArrayList<>();
   private final List<String> isolated = new ArrayList<>();
   private final List<String> slowHosts = new ArrayList<>();
+  private final List<String> congested = new ArrayList<>();
 
   /** 0: no message is lost. */
   private int losesOneIn;
@@ -124,6 +126,14 @@ public final class Network {
   public Runnable slowDown(String host) {
     slowHosts.add(host);
     return () -> slowHosts.remove(host);
+  }
+
+  /**
+   * Each request and reply of the host is late, and overtaken by others. Returns what ends that.
+   */
+  Runnable congest(String host) {
+    congested.add(host);
+    return () -> congested.remove(host);
   }
 
   /** Returns what removes it. */
@@ -211,6 +221,9 @@ public final class Network {
     long delay = delayNanos(from.host, to.host);
     if (delaysOneIn != 0 && scheduler.oneIn(delaysOneIn)) {
       delay += scheduler.someNanos(Duration.ofMillis(2), Duration.ofMillis(400));
+    }
+    if (congested.contains(from.host) || congested.contains(to.host)) {
+      delay += scheduler.random.nextLong(MOST_CONGESTION.toNanos());
     }
     to.after(
         delay,

@@ -203,8 +203,22 @@ final class OverwrittenFile extends SharedFile {
   }
 
   @Override
-  void poll(Program program, OpenFile file) {
-    read(program, file, ranges.get(ranges.size() - 1));
+  void poll(Program program) {
+    InodeId own = Objects.requireNonNull(inode);
+    tell(program, "stat ...");
+    List<Register.Read> reads = ranges.stream().map(Register::beginRead).toList();
+    long size = program.node.files().attributes(own).size();
+    tell(program, "stat: " + size);
+    if (lost || program.node.files().isSizeOutdated(own)) {
+      return;
+    }
+    for (int i = 0; i < ranges.size(); i++) {
+      Register range = ranges.get(i);
+      String wrong = size <= range.offset ? range.endRead(reads.get(i), new long[0]) : "";
+      if (!wrong.isEmpty()) {
+        fail("its size is " + size + ", so " + wrong);
+      }
+    }
   }
 
   @Override

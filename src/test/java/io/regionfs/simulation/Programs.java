@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class Programs implements Faults.Losses {
 
+  /** How many programs of all nodes use the {@link LockFile}. */
+  private static final int LOCKERS = 9;
+
   private final Scheduler scheduler;
   private final SimulatedCluster cluster;
   private final Features features;
@@ -39,7 +42,7 @@ final class Programs implements Faults.Losses {
 
   private boolean ending;
 
-  private record Files(FileTree shared, LimitedTree limited, Jobs jobs) {}
+  private record Files(FileTree shared, LimitedTree limited, Jobs jobs, LockFile locks) {}
 
   private interface Step {
     void take() throws InterruptedException;
@@ -70,6 +73,9 @@ final class Programs implements Faults.Losses {
     }
     if (!features.fileLoads().isEmpty()) {
       useBytes(node, made.shared);
+    }
+    for (int i = 0; features.locksRanges() && i < LOCKERS / features.nodes(); i++) {
+      repeat(node, () -> made.locks.work(node));
     }
   }
 
@@ -104,9 +110,10 @@ final class Programs implements Faults.Losses {
   private void useBytes(NodeHost.Node node, FileTree tree) {
     // Other programs on its node would tell a follower what has changed.
     boolean follows = node.membership().node().value() > 2 && scheduler.oneIn(2);
-    for (int i = 0; i < onEachNode; i++) {
+    for (int i = 0; i < (follows ? tree.mostFiles : onEachNode); i++) {
       Program program = new Program(node);
-      repeat(node, follows ? () -> tree.follow(program) : () -> tree.work(program));
+      int index = i;
+      repeat(node, follows ? () -> tree.follow(program, index) : () -> tree.work(program));
     }
     if (!follows && scheduler.oneIn(features.moves() ? 2 : 6)) {
       Program program = new Program(node);
@@ -135,7 +142,8 @@ final class Programs implements Faults.Losses {
             new FileTree(cluster, features, faults, node, make(node, InodeId.ROOT, "/files")),
             new LimitedTree(
                 node, limited, scheduler, cluster.consensus::expiries, features.needsSync()),
-            new Jobs(node, make(node, InodeId.ROOT, "/jobs"), scheduler, features.powerLoss()));
+            new Jobs(node, make(node, InodeId.ROOT, "/jobs"), scheduler, features.powerLoss()),
+            new LockFile(node, make(node, InodeId.ROOT, "/locks"), scheduler, faults));
     node.files().sync();
     return made;
   }

@@ -49,8 +49,8 @@ abstract class SharedFile {
   abstract void use(Program program, OpenFile file, boolean mayWrite, int choice)
       throws InterruptedException;
 
-  /** Looks only at the end of the file, as {@code tail -f} does. */
-  abstract void poll(Program program, OpenFile file);
+  /** Looks only at the size of the file, as {@code tail -f} does. */
+  abstract void poll(Program program);
 
   abstract void readAll(Program program, OpenFile file);
 
