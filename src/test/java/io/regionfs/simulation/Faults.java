@@ -13,6 +13,7 @@ final class Faults {
   /** So long after a fault, hosts may not have noticed that it is over. */
   private static final Duration AFTERMATH = Duration.ofSeconds(12);
 
+  private static final Duration QUICK_RESTART = Duration.ofMillis(20);
   private static final Duration ONE_WAY_FOR = Duration.ofMillis(500);
   private static final Duration CONGESTED_FOR = Duration.ofSeconds(4);
 
@@ -81,6 +82,15 @@ final class Faults {
   void begin() {
     network.delayOneIn(scheduler.oneOf(List.of(0, 5, 50)));
     planNext();
+  }
+
+  /** Kills a node and starts it again at once, unless no fault may begin now. */
+  void crash(NodeHost host) {
+    if (!over && !powerless && host.isUp()) {
+      killed = true;
+      host.kill();
+      lasting(host + " is dead", host::start, QUICK_RESTART.toNanos());
+    }
   }
 
   private void planNext() {
@@ -262,7 +272,7 @@ final class Faults {
           killed |= host instanceof NodeHost;
           host.kill();
           if (scheduler.oneIn(3)) { // the next process can overtake what this one has sent
-            lasting(host.name + " is dead", host::start, Duration.ofMillis(20).toNanos());
+            lasting(host.name + " is dead", host::start, QUICK_RESTART.toNanos());
             lasting(
                 host.name + " cannot send to " + peer.name,
                 network.cut(host.name, peer.name),

@@ -70,6 +70,10 @@ record Features(
     return fileLoads().isEmpty() || loads.size() > 1;
   }
 
+  boolean isOnly(Load load) {
+    return loads.equals(List.of(load));
+  }
+
   long memoryBytes() {
     return scarce ? 1 << 20 : 64 << 20;
   }

@@ -60,8 +60,10 @@ final class FileTree {
     this.faults = faults;
     this.top = top;
     restMillis = scheduler.oneIn(2) ? List.of(400) : List.of(5, 50, 600, 600, 600, 10_000);
-    mostFiles = scheduler.oneOf(List.of(1, 2, 4));
-    replacedOneIn = scheduler.oneOf(List.of(3, 30, 1000, 1000));
+    // Locks matter only if programs contend for them.
+    mostFiles = features.isOnly(Features.Load.LOCKS) ? 1 : scheduler.oneOf(List.of(1, 2, 4));
+    replacedOneIn =
+        features.isOnly(Features.Load.LOCKS) ? 30 : scheduler.oneOf(List.of(3, 30, 1000, 1000));
     if (features.stripes()) {
       Programs.setAttribute(node, top, "stripe", "2x64K");
     }
@@ -265,6 +267,9 @@ final class FileTree {
         file.use(program, opened, mayWrite, choice);
         choice =
             scheduler.oneIn(changesOneIn) ? scheduler.random.nextInt(SharedFile.CHOICES) : choice;
+        if (features.isOnly(Features.Load.LOCKS) && !current.contains(file) && scheduler.oneIn(2)) {
+          break; // to the file that the others lock
+        }
       }
       faults.rest(program.node.process(), scheduler.someNanos(Duration.ofNanos(50_000), longest));
       file.tell(program, "close");

@@ -1,6 +1,7 @@
 package io.regionfs.simulation;
 
 import io.regionfs.auth.NobodyListensException;
+import io.regionfs.model.Errno;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.ClusterMember;
@@ -29,6 +30,8 @@ public final class Network {
   private static final Duration SLICE = Duration.ofMillis(100);
   private static final Duration FASTEST = Duration.ofNanos(20_000);
   private static final Duration HELD_FOR = Duration.ofMillis(200);
+  private static final int PROMPT_REFUSALS = 20;
+  private static final Duration MOST_BACK_OFF = Duration.ofMillis(300);
   private static final Duration MOST_CONGESTION = Duration.ofMillis(600);
 
   private static final class Server implements RpcServer {
@@ -77,6 +80,8 @@ public final class Network {
 
   private record Direction(String from, String to) {}
 
+  private record Question(String from, String to, long inode, Enum<?> kind) {}
+
   final Triggers triggers;
   private final Scheduler scheduler;
   private final Map<InetSocketAddress, Server> servers = new HashMap<>();
@@ -87,6 +92,9 @@ public final class Network {
   private final List<String> isolated = new ArrayList<>();
   private final List<String> slowHosts = new ArrayList<>();
   private final List<String> congested = new ArrayList<>();
+
+  /** How often in a row each has been answered with EAGAIN. */
+  private final Map<Question, Integer> refusals = new HashMap<>();
 
   /** 0: no message is lost. */
   private int losesOneIn;
@@ -217,8 +225,8 @@ public final class Network {
   }
 
   /** The message meets the faults that have begun until it arrives. */
-  private void send(SimulatedProcess from, SimulatedProcess to, Runnable arrival) {
-    long delay = delayNanos(from.host, to.host);
+  private void send(SimulatedProcess from, SimulatedProcess to, long extraNanos, Runnable arrival) {
+    long delay = extraNanos + delayNanos(from.host, to.host);
     if (delaysOneIn != 0 && scheduler.oneIn(delaysOneIn)) {
       delay += scheduler.someNanos(Duration.ofMillis(2), Duration.ofMillis(400));
     }
@@ -230,7 +238,7 @@ public final class Network {
         () -> {
           if (!passes(from.host, to.host)) {
             if (!scheduler.oneIn(cutLosesOneIn)) {
-              scheduler.after(HELD_FOR.toNanos(), () -> send(from, to, arrival));
+              scheduler.after(HELD_FOR.toNanos(), () -> send(from, to, 0, arrival));
             }
           } else if (!losesPacket() && !(from.isDead() && scheduler.oneIn(2))) {
             arrival.run();
@@ -238,11 +246,30 @@ public final class Network {
         });
   }
 
+  /**
+   * Callers ask a busy home again within milliseconds, for seconds. Later refusals save that work.
+   */
+  private long backOffNanos(Call call, Reply answer) {
+    if (!call.request.hasHome()) {
+      return 0;
+    }
+    Question question =
+        new Question(
+            call.from, call.to, call.request.getHome().getInode(), Triggers.kindOf(call.request));
+    if (answer.getErrno() != Errno.EAGAIN.code()) {
+      refusals.remove(question);
+      return 0;
+    }
+    int count = refusals.merge(question, 1, Integer::sum);
+    return count < PROMPT_REFUSALS ? 0 : scheduler.random.nextLong(MOST_BACK_OFF.toNanos());
+  }
+
   /** The way of a request through all interceptors, the first one first, and the network. */
   private RpcHandler route(SimulatedProcess from, Server server) {
     String to = server.process.host;
     RpcHandler route =
-        (request, responder) -> send(from, server.process, () -> server.handle(request, responder));
+        (request, responder) ->
+            send(from, server.process, 0, () -> server.handle(request, responder));
     for (int i = interceptors.size() - 1; i >= 0; i--) {
       Interceptor interceptor = interceptors.get(i);
       RpcHandler next = route;
@@ -273,6 +300,7 @@ public final class Network {
     }
     CompletableFuture<Reply> reply = new CompletableFuture<>();
     scheduler.story.record(caller.host, server.process.host, request);
+    Call call = new Call(caller.host, server.process.host, request);
     Enum<?> kind = Triggers.kindOf(request);
     triggers.onStep(kind, false, caller.host, server.process.host);
     route(caller, server)
@@ -282,7 +310,11 @@ public final class Network {
               if (!server.isGone()) {
                 scheduler.story.record(server.process.host, caller.host, answer);
                 triggers.onStep(kind, true, caller.host, server.process.host);
-                send(server.process, caller, () -> reply.complete(answer));
+                send(
+                    server.process,
+                    caller,
+                    backOffNanos(call, answer),
+                    () -> reply.complete(answer));
               }
             });
     long end = caller.nanos() + deadline.toNanos();

@@ -3,6 +3,7 @@ package io.regionfs.simulation;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.AttributeChange;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -19,12 +20,16 @@ import java.util.Objects;
 final class OverwrittenFile extends SharedFile {
 
   private static final int FIRST_READ = 8;
+  private static final Duration SLOW = Duration.ofMillis(100);
 
   private final Faults faults;
   private final boolean locked;
 
   /** The choices before this one are writes, and those up to the reads are truncations. */
   private final int punch;
+
+  /** Requests that wait get the lock in turn. The others get it in any order. */
+  private final int waitsOneIn;
 
   private final List<Register> ranges = new ArrayList<>();
   private final List<Holding> holdings = new ArrayList<>();
@@ -42,12 +47,9 @@ final class OverwrittenFile extends SharedFile {
     /** The begin of its last change that has succeeded. */
     long until = -1;
 
-    /**
-     * @param lostLeases as before the request
-     */
-    Holding(NodeHost.Node node, long lostLeases) {
+    Holding(NodeHost.Node node) {
       this.node = node;
-      this.lostLeases = lostLeases;
+      this.lostLeases = node.membership().lostLeases();
     }
 
     boolean mayWrite() {
@@ -75,9 +77,10 @@ final class OverwrittenFile extends SharedFile {
     super(directory, name, scheduler);
     this.faults = faults;
     this.locked = locked;
+    this.waitsOneIn = scheduler.oneOf(List.of(1, 1, 3));
     this.punch = scheduler.oneOf(List.of(4, 6));
     long offset = scheduler.oneIn(2) ? 0 : (long) Long.BYTES * scheduler.random.nextInt(20_000);
-    for (int i = scheduler.random.nextInt(3); i >= 0; i--) {
+    for (int i = locked && scheduler.oneIn(2) ? 0 : scheduler.random.nextInt(3); i >= 0; i--) {
       int length = someLength();
       ranges.add(new Register(offset, length, scheduler::moment));
       offset += length + (scheduler.oneIn(2) ? 0 : someLength());
@@ -88,7 +91,7 @@ final class OverwrittenFile extends SharedFile {
   void use(Program program, OpenFile file, boolean mayWrite, int choice)
       throws InterruptedException {
     if (locked && mayWrite) {
-      useUnderLock(program, file);
+      useUnderLock(program, file, choice);
     } else {
       useOnce(program, file, mayWrite ? choice : FIRST_READ);
     }
@@ -130,12 +133,13 @@ final class OverwrittenFile extends SharedFile {
     }
   }
 
-  private void useUnderLock(Program program, OpenFile file) throws InterruptedException {
+  private void useUnderLock(Program program, OpenFile file, int usual) throws InterruptedException {
     long owner = nextNumber();
-    long lostLeases = program.node.membership().lostLeases();
-    file.lock(new LockRequest(owner, true, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 1), true);
+    while (!tryLock(file, owner)) {
+      program.node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(1500)));
+    }
     tell(program, "has the lock");
-    Holding own = new Holding(program.node, lostLeases);
+    Holding own = new Holding(program.node);
     // A node that was stopped meanwhile may hear of a lock that it has lost already.
     if (own.mayWrite()) {
       ranges.forEach(Register::fence);
@@ -153,19 +157,38 @@ final class OverwrittenFile extends SharedFile {
         if (writers.size() > 1) {
           fail(writers + " hold the same lock");
         }
-        int choice = scheduler.random.nextInt(CHOICES);
+        int choice = scheduler.oneIn(2) ? usual % FIRST_READ : scheduler.random.nextInt(CHOICES);
         long begin = scheduler.moment();
+        long start = scheduler.now();
         useOnce(program, file, choice);
         if (choice < FIRST_READ) {
           own.onChangeBegunAt(begin);
         }
         program.node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(100)));
+        if (scheduler.now() - start > SLOW.toNanos()) {
+          readAll(program, file); // before the next change hides one that was overtaken
+        }
       }
+
     } finally {
       holdings.remove(own);
     }
     tell(program, "unlocks");
     file.lock(new LockRequest(owner, true, LockRequest.Kind.UNLOCK, 0, Long.MAX_VALUE, 1), false);
+  }
+
+  private boolean tryLock(OpenFile file, long owner) {
+    boolean wait = scheduler.oneIn(waitsOneIn);
+    try {
+      file.lock(
+          new LockRequest(owner, true, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 1), wait);
+      return true;
+    } catch (FsException e) {
+      if (wait || e.errno() != Errno.EAGAIN) {
+        throw e;
+      }
+      return false;
+    }
   }
 
   private void change(

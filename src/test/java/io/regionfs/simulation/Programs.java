@@ -109,7 +109,10 @@ final class Programs implements Faults.Losses {
 
   private void useBytes(NodeHost.Node node, FileTree tree) {
     // Other programs on its node would tell a follower what has changed.
-    boolean follows = node.membership().node().value() > 2 && scheduler.oneIn(2);
+    boolean follows =
+        !features.isOnly(Features.Load.LOCKS)
+            && node.membership().node().value() > 2
+            && scheduler.oneIn(2);
     for (int i = 0; i < (follows ? tree.mostFiles : onEachNode); i++) {
       Program program = new Program(node);
       int index = i;

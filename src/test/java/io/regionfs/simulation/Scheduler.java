@@ -4,7 +4,6 @@ import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
@@ -33,8 +32,7 @@ final class Scheduler implements AutoCloseable {
   final Random random;
   final Story story = new Story(this::now);
 
-  private final Queue<Event> events =
-      new PriorityQueue<>(Comparator.comparingLong(Event::at).thenComparingLong(Event::number));
+  private final Queue<Event> events = new PriorityQueue<>();
   private final Thread mainThread = Thread.currentThread();
   private final Strand main = new Strand();
   private final List<Strand> strands = new ArrayList<>();
@@ -52,7 +50,12 @@ final class Scheduler implements AutoCloseable {
   /** When the turn goes back to the main thread. */
   private BooleanSupplier isOver = () -> true;
 
-  private record Event(long at, long number, Runnable action) {}
+  private record Event(long at, long number, Runnable action) implements Comparable<Event> {
+    @Override
+    public int compareTo(Event other) {
+      return at != other.at ? Long.compare(at, other.at) : Long.compare(number, other.number);
+    }
+  }
 
   Scheduler(long seed) {
     // Neighbouring seeds of Random begin with similar numbers.

@@ -67,6 +67,9 @@ final class Simulation {
     cluster.await(programs::hasFiles, () -> "the first node has not started");
     cluster.nodes.stream().skip(1).forEach(Host::start);
     faults.begin();
+    if (features.loads().contains(Features.Load.LOCKS)) {
+      var unused = cluster.network.intercept(new OrphanedChanges(cluster, faults));
+    }
     if (features.powerLoss()) {
       faults.cutPowerWithin(WITH_FAULTS.multipliedBy(2).dividedBy(3), programs);
     }

@@ -25,6 +25,7 @@ final class Triggers {
           HomeCall.CallCase.STORE,
           HomeCall.CallCase.COMMIT_APPEND,
           HomeCall.CallCase.TRUNCATE,
+          HomeCall.CallCase.ALLOCATE,
           SimulatedBatch.Kind.WRITE,
           SimulatedBatch.Kind.SWAP,
           OperationCase.CREATE,
@@ -53,6 +54,10 @@ final class Triggers {
   void arm(Fault fault) {
     waiting.add(fault);
     awaitsChange = scheduler.oneIn(2);
+  }
+
+  static boolean isChange(Enum<?> kind) {
+    return CHANGES.contains(kind);
   }
 
   static Enum<?> kindOf(Request request) {
