@@ -44,7 +44,7 @@ final class AppendedFile extends SharedFile {
   void use(Program program, OpenFile file, boolean mayWrite, int choice) {
     if (mayWrite && !isFull() && choice < 9) {
       append(program, file);
-    } else if (choice % 2 == 0) {
+    } else if (scheduler.oneIn(2)) {
       readAll(program, file);
     } else {
       poll(program);

@@ -71,6 +71,7 @@ final class Faults {
                 List.of(
                     Kind.KILL,
                     Kind.KILL,
+                    Kind.KILL,
                     Kind.ISOLATION,
                     Kind.APART_FROM_SERVICE,
                     Kind.APART_FROM_SERVICE))));
@@ -79,9 +80,12 @@ final class Faults {
     mostAtOnce = scheduler.oneOf(List.of(1, 1, 2, 2, 5));
   }
 
-  void begin() {
-    network.delayOneIn(scheduler.oneOf(List.of(0, 5, 50)));
-    planNext();
+  /**
+   * @param calm how long messages are only delayed
+   */
+  void begin(Duration calm) {
+    network.delayOneIn(scheduler.oneOf(List.of(0, 5, 50, 500)));
+    scheduler.after(calm.toNanos(), this::planNext);
   }
 
   /** Kills a node and starts it again at once, unless no fault may begin now. */

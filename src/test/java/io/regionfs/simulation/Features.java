@@ -12,6 +12,7 @@ import java.util.stream.Stream;
  * @param scarce whether hosts get full, so that files move or go on in further parts
  * @param moves whether files are moved, and their number of copies is changed
  * @param seals whether files are sealed while they are in use, so that hosts keep cached copies
+ * @param contended whether all writers use one file at the same pace, so that their calls alternate
  */
 record Features(
     List<Load> loads,
@@ -22,14 +23,15 @@ record Features(
     boolean scarce,
     boolean moves,
     boolean seals,
-    boolean powerLoss) {
+    boolean powerLoss,
+    boolean contended) {
   enum Load {
     NAMES(2),
     JOBS(2),
     QUOTA_OF_FILES(1),
-    APPENDS(4),
-    OVERWRITES(3),
-    LOCKS(2);
+    APPENDS(6),
+    OVERWRITES(4),
+    LOCKS(3);
 
     private final int weight;
 
@@ -39,17 +41,19 @@ record Features(
   }
 
   static Features of(Scheduler scheduler) {
-    int copies = scheduler.oneOf(List.of(1, 1, 1, 2, 2, 2, 2, 3));
-    boolean stripes = scheduler.oneIn(3);
-    int nodes =
-        Math.max(
-            stripes ? 2 * copies : copies, scheduler.oneOf(List.of(2, 2, 3, 3, 3, 3, 4, 4, 5, 8)));
     List<Load> weighted =
         Stream.of(Load.values())
             .flatMap(load -> Collections.nCopies(load.weight, load).stream())
             .toList();
+    Load load = scheduler.oneOf(weighted);
+    int copies = scheduler.oneOf(List.of(1, 1, 1, 2, 2, 2, 2, 3));
+    boolean stripes = scheduler.oneIn(load == Load.OVERWRITES ? 2 : 3);
+    int nodes =
+        Math.max(
+            stripes ? 2 * copies : copies, scheduler.oneOf(List.of(2, 2, 3, 3, 3, 3, 4, 4, 5, 8)));
+
     return new Features(
-        scheduler.oneIn(20) ? List.of(Load.values()) : List.of(scheduler.oneOf(weighted)),
+        scheduler.oneIn(40) ? List.of(Load.values()) : List.of(load),
         nodes,
         copies,
         stripes,
@@ -57,7 +61,8 @@ record Features(
         scheduler.oneIn(4),
         scheduler.oneIn(3),
         scheduler.oneIn(5),
-        scheduler.oneIn(4));
+        scheduler.oneIn(4),
+        load == Load.LOCKS || !scheduler.oneIn(3));
   }
 
   /** The loads on the bytes of files. */

@@ -25,6 +25,9 @@ final class FileTree {
 
   private static final long QUOTA_BYTES = 1 << 20;
 
+  /** The longest rests that an open may get, unless the file is contended. */
+  private static final List<Integer> REST_MILLIS = List.of(5, 50, 600, 600, 600, 10_000);
+
   private final SimulatedCluster cluster;
   private final Scheduler scheduler;
   private final Features features;
@@ -33,9 +36,6 @@ final class FileTree {
   private final List<InodeId> directories = new ArrayList<>();
   final int mostFiles;
   private final int replacedOneIn;
-
-  /** The longest rests that an open may get. With only one, the calls of all programs alternate. */
-  private final List<Integer> restMillis;
 
   /** Those that programs can choose. */
   private final List<SharedFile> current = new ArrayList<>();
@@ -59,11 +59,9 @@ final class FileTree {
     this.features = features;
     this.faults = faults;
     this.top = top;
-    restMillis = scheduler.oneIn(2) ? List.of(400) : List.of(5, 50, 600, 600, 600, 10_000);
-    // Locks matter only if programs contend for them.
-    mostFiles = features.isOnly(Features.Load.LOCKS) ? 1 : scheduler.oneOf(List.of(1, 2, 4));
+    mostFiles = features.contended() ? 1 : scheduler.oneOf(List.of(1, 2, 4));
     replacedOneIn =
-        features.isOnly(Features.Load.LOCKS) ? 30 : scheduler.oneOf(List.of(3, 30, 1000, 1000));
+        scheduler.oneOf(features.moves() ? List.of(3, 10, 30) : List.of(3, 30, 30, 1000, 1000));
     if (features.stripes()) {
       Programs.setAttribute(node, top, "stripe", "2x64K");
     }
@@ -84,7 +82,7 @@ final class FileTree {
       seal(program, scheduler.oneOf(current));
     } else {
       SharedFile file = scheduler.oneOf(current);
-      boolean mayWrite = !file.sealed && !scheduler.oneIn(3);
+      boolean mayWrite = !file.sealed && !scheduler.oneIn(features.contended() ? 8 : 3);
       tolerate(
           program,
           file,
@@ -123,7 +121,7 @@ final class FileTree {
   private void changeOnce(Program program, SharedFile file) throws InterruptedException {
     try (OpenFile opened = open(program, file, true)) {
       syncIfNeeded(program);
-      file.use(program, opened, true, 0);
+      file.use(program, opened, true, SharedFile.WRITE);
     }
   }
 
@@ -189,7 +187,9 @@ final class FileTree {
     tolerate(
         program,
         file,
-        scheduler.oneIn(3) ? () -> mknod(program, file) : () -> createAndUse(program, file));
+        scheduler.oneIn(features.moves() ? 2 : 3)
+            ? () -> mknod(program, file)
+            : () -> createAndUse(program, file));
   }
 
   /** Its first writer has to make its region. */
@@ -259,16 +259,25 @@ final class FileTree {
         syncIfNeeded(program);
       }
       // Calls of a burst follow each other so soon that a host gets a write lease.
-      Duration longest = Duration.ofMillis(scheduler.oneOf(restMillis));
-      int choice = scheduler.random.nextInt(SharedFile.CHOICES);
-      int changesOneIn = scheduler.oneOf(List.of(1, 30));
-      for (int i = scheduler.oneOf(List.of(0, 1, 3, 10, 30)); i > 0; i--) {
-        faults.rest(program.node.process(), scheduler.someNanos(longest.dividedBy(1000), longest));
+      Duration longest =
+          Duration.ofMillis(features.contended() ? 300 : scheduler.oneOf(REST_MILLIS));
+      Duration shortest = longest.dividedBy(features.contended() ? 10 : 1000);
+      int choice =
+          features.contended()
+              ? scheduler.oneOf(List.of(SharedFile.WRITE, SharedFile.RESIZE))
+              : scheduler.random.nextInt(SharedFile.CHOICES);
+      int changesOneIn = scheduler.oneOf(List.of(1, 30, 30));
+      for (int i =
+              scheduler.oneOf(
+                  features.contended() ? List.of(1, 7, 7, 10) : List.of(0, 1, 3, 10, 30));
+          i > 0;
+          i--) {
+        faults.rest(program.node.process(), scheduler.someNanos(shortest, longest));
         file.use(program, opened, mayWrite, choice);
         choice =
             scheduler.oneIn(changesOneIn) ? scheduler.random.nextInt(SharedFile.CHOICES) : choice;
-        if (features.isOnly(Features.Load.LOCKS) && !current.contains(file) && scheduler.oneIn(2)) {
-          break; // to the file that the others lock
+        if (features.contended() && !current.contains(file) && scheduler.oneIn(2)) {
+          break; // to the file that the others use
         }
       }
       faults.rest(program.node.process(), scheduler.someNanos(Duration.ofNanos(50_000), longest));
@@ -345,7 +354,10 @@ final class FileTree {
         Programs.setAttribute(node, inode, "replicas", copies);
       } else {
         NodeId from = scheduler.oneOf(layout.hosts());
-        NodeHost to = scheduler.oneOf(cluster.nodes);
+        List<NodeHost> others =
+            cluster.nodes.stream().filter(host -> !layout.hosts().contains(host.id())).toList();
+        NodeHost to =
+            scheduler.oneOf(others.isEmpty() || scheduler.oneIn(3) ? cluster.nodes : others);
         scheduler.story.tell(file.toString(), file + " moves from " + from + " to " + to);
         var unused = cluster.operator().move(inode, from, to.name);
       }

@@ -31,6 +31,7 @@ public final class Network {
   private static final Duration FASTEST = Duration.ofNanos(20_000);
   private static final Duration HELD_FOR = Duration.ofMillis(200);
   private static final int PROMPT_REFUSALS = 20;
+  private static final Duration MOST_LAG = Duration.ofMillis(400);
   private static final Duration MOST_BACK_OFF = Duration.ofMillis(300);
   private static final Duration MOST_CONGESTION = Duration.ofMillis(600);
 
@@ -92,6 +93,7 @@ public final class Network {
   private final List<String> isolated = new ArrayList<>();
   private final List<String> slowHosts = new ArrayList<>();
   private final List<String> congested = new ArrayList<>();
+  private final Map<Enum<?>, Boolean> lagging = new HashMap<>();
 
   /** How often in a row each has been answered with EAGAIN. */
   private final Map<Question, Integer> refusals = new HashMap<>();
@@ -264,12 +266,27 @@ public final class Network {
     return count < PROMPT_REFUSALS ? 0 : scheduler.random.nextLong(MOST_BACK_OFF.toNanos());
   }
 
+  /**
+   * Some kinds of requests, and those that may make a region, are often late, so that whole
+   * protocols can overtake them.
+   */
+  private long lagNanos(Request request) {
+    if (delaysOneIn == 0) {
+      return 0;
+    }
+    if (request.getHome().getAttach().getMayBeNew() && scheduler.oneIn(2)) {
+      return scheduler.random.nextLong(4 * MOST_LAG.toNanos());
+    }
+    boolean lags = lagging.computeIfAbsent(Triggers.kindOf(request), kind -> scheduler.oneIn(10));
+    return lags && scheduler.oneIn(2) ? scheduler.random.nextLong(MOST_LAG.toNanos()) : 0;
+  }
+
   /** The way of a request through all interceptors, the first one first, and the network. */
   private RpcHandler route(SimulatedProcess from, Server server) {
     String to = server.process.host;
     RpcHandler route =
         (request, responder) ->
-            send(from, server.process, 0, () -> server.handle(request, responder));
+            send(from, server.process, lagNanos(request), () -> server.handle(request, responder));
     for (int i = interceptors.size() - 1; i >= 0; i--) {
       Interceptor interceptor = interceptors.get(i);
       RpcHandler next = route;

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * A file with a few ranges that are written, read, punched and cut off. If it is locked, programs
@@ -20,10 +21,12 @@ import java.util.Objects;
 final class OverwrittenFile extends SharedFile {
 
   private static final int FIRST_READ = 8;
+  private static final Duration LONGEST_TURN = Duration.ofSeconds(1);
   private static final Duration SLOW = Duration.ofMillis(100);
 
   private final Faults faults;
   private final boolean locked;
+  private final boolean takesTurns;
 
   /** The choices before this one are writes, and those up to the reads are truncations. */
   private final int punch;
@@ -36,6 +39,8 @@ final class OverwrittenFile extends SharedFile {
 
   /** Those under which a change has succeeded. */
   private final List<Holding> proven = new ArrayList<>();
+
+  private CompletableFuture<Void> lastTurn = CompletableFuture.completedFuture(null);
 
   private final class Holding {
     final NodeHost.Node node;
@@ -77,10 +82,11 @@ final class OverwrittenFile extends SharedFile {
     super(directory, name, scheduler);
     this.faults = faults;
     this.locked = locked;
+    this.takesTurns = !scheduler.oneIn(3);
     this.waitsOneIn = scheduler.oneOf(List.of(1, 1, 3));
     this.punch = scheduler.oneOf(List.of(4, 6));
     long offset = scheduler.oneIn(2) ? 0 : (long) Long.BYTES * scheduler.random.nextInt(20_000);
-    for (int i = locked && scheduler.oneIn(2) ? 0 : scheduler.random.nextInt(3); i >= 0; i--) {
+    for (int i = scheduler.oneIn(2) ? 0 : scheduler.random.nextInt(3); i >= 0; i--) {
       int length = someLength();
       ranges.add(new Register(offset, length, scheduler::moment));
       offset += length + (scheduler.oneIn(2) ? 0 : someLength());
@@ -92,9 +98,21 @@ final class OverwrittenFile extends SharedFile {
       throws InterruptedException {
     if (locked && mayWrite) {
       useUnderLock(program, file, choice);
+    } else if (takesTurns && mayWrite) {
+      useInTurn(program, file, choice);
     } else {
       useOnce(program, file, mayWrite ? choice : FIRST_READ);
     }
+  }
+
+  /** Changes that overlap excuse many results. These overlap only if one of them takes long. */
+  private void useInTurn(Program program, OpenFile file, int choice) throws InterruptedException {
+    CompletableFuture<Void> before = lastTurn;
+    CompletableFuture<Void> own = new CompletableFuture<>();
+    lastTurn = own;
+    boolean unused = program.node.process().await(before, LONGEST_TURN);
+    useOnce(program, file, choice);
+    own.complete(null);
   }
 
   private void useOnce(Program program, OpenFile file, int choice) {
@@ -109,7 +127,7 @@ final class OverwrittenFile extends SharedFile {
           List.of(range),
           number,
           () -> program.write(file, range.offset, range.length, number, false));
-      if (scheduler.oneIn(2)) {
+      if (!scheduler.oneIn(4)) {
         read(program, file, range); // before another write hides a loss
       }
     } else if (choice == punch) {

@@ -108,11 +108,12 @@ final class Programs implements Faults.Losses {
   }
 
   private void useBytes(NodeHost.Node node, FileTree tree) {
+    int number = node.membership().node().value();
     // Other programs on its node would tell a follower what has changed.
     boolean follows =
         !features.isOnly(Features.Load.LOCKS)
-            && node.membership().node().value() > 2
-            && scheduler.oneIn(2);
+            && (number == Math.max(3, features.nodes()) || number > 5)
+            && !scheduler.oneIn(4);
     for (int i = 0; i < (follows ? tree.mostFiles : onEachNode); i++) {
       Program program = new Program(node);
       int index = i;

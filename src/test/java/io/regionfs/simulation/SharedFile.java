@@ -12,6 +12,12 @@ import org.jspecify.annotations.Nullable;
 abstract class SharedFile {
   static final int CHOICES = 12;
 
+  /** The choice of a write. */
+  static final int WRITE = 0;
+
+  /** The choice of a change of the size. */
+  static final int RESIZE = 7;
+
   final InodeId directory;
   final Name name;
   final Scheduler scheduler;

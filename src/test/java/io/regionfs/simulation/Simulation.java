@@ -15,6 +15,9 @@ import java.util.Optional;
 final class Simulation {
   private static final Duration WITH_FAULTS = Duration.ofMinutes(1);
 
+  /** The faults of a busy run end earlier. Several other seeds find more in the same time. */
+  private static final int MOST_STEPS = 16_000;
+
   /**
    * @param trace see {@link Story#trace}
    * @param failure the story of what went wrong
@@ -66,14 +69,20 @@ final class Simulation {
     cluster.nodes.get(0).start();
     cluster.await(programs::hasFiles, () -> "the first node has not started");
     cluster.nodes.stream().skip(1).forEach(Host::start);
-    faults.begin();
+    // A file on many hosts is rarely complete under faults, but has races without them.
+    faults.begin(
+        features.stripes() && features.copies() > 1 ? WITH_FAULTS.dividedBy(3) : Duration.ZERO);
     if (features.loads().contains(Features.Load.LOCKS)) {
       var unused = cluster.network.intercept(new OrphanedChanges(cluster, faults));
     }
     if (features.powerLoss()) {
       faults.cutPowerWithin(WITH_FAULTS.multipliedBy(2).dividedBy(3), programs);
     }
-    cluster.pass(WITH_FAULTS);
+    for (int second = 0;
+        second < WITH_FAULTS.toSeconds() && cluster.network.triggers.steps() < MOST_STEPS;
+        second++) {
+      cluster.pass(Duration.ofSeconds(1));
+    }
     faults.end();
     programs.end();
     cluster.await(faults::isCalm, () -> "a fault does not end");

@@ -56,6 +56,10 @@ final class Triggers {
     awaitsChange = scheduler.oneIn(2);
   }
 
+  int steps() {
+    return counts.values().stream().mapToInt(Integer::intValue).sum();
+  }
+
   static boolean isChange(Enum<?> kind) {
     return CHANGES.contains(kind);
   }
