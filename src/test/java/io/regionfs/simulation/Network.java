@@ -104,6 +104,8 @@ public final class Network {
   /** 0: no message is much later than the others. */
   private int delaysOneIn;
 
+  private boolean backsOff;
+
   /** A message that waits at a cut is lost with this chance in each {@link #HELD_FOR}. */
   private final int cutLosesOneIn;
 
@@ -198,6 +200,11 @@ public final class Network {
     delaysOneIn = messages;
   }
 
+  /** See {@link #backOffNanos}. */
+  void delayRepeatedRefusals() {
+    backsOff = true;
+  }
+
   void loseOneIn(int messages) {
     losesOneIn = messages;
   }
@@ -252,7 +259,7 @@ public final class Network {
    * Callers ask a busy home again within milliseconds, for seconds. Later refusals save that work.
    */
   private long backOffNanos(Call call, Reply answer) {
-    if (!call.request.hasHome()) {
+    if (!backsOff || !call.request.hasHome()) {
       return 0;
     }
     Question question =

@@ -35,6 +35,7 @@ final class Simulation {
     scheduler = cluster.scheduler;
     features = Features.of(scheduler);
     faults = new Faults(cluster);
+    cluster.network.delayRepeatedRefusals();
     programs = new Programs(cluster, features, faults);
     // A node can die before its backups have a change. The histories tell if that call had
     // returned.
