@@ -97,6 +97,11 @@ final class Faults {
     }
   }
 
+  /** For runs in which nodes are killed anyway. */
+  void preferCuts() {
+    kinds.replaceAll(kind -> kind == Kind.KILL ? Kind.APART_FROM_SERVICE : kind);
+  }
+
   private void planNext() {
     if (powerless || cures.size() >= mostAtOnce) {
       var unused = nextChange.thenRun(this::planNext);

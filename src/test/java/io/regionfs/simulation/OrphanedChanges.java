@@ -57,7 +57,8 @@ final class OrphanedChanges implements Network.Interceptor {
             .after(
                 PATIENCE.toNanos(),
                 () -> {
-                  if (!answered[0]) {
+                  // A node that is cut off loses its locks anyway, and lives to repeat its change.
+                  if (!answered[0] && host.isUp() && !faults.isApartFromService(host.node())) {
                     faults.crash(host);
                   }
                 });

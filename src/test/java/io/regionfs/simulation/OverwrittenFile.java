@@ -127,7 +127,7 @@ final class OverwrittenFile extends SharedFile {
           List.of(range),
           number,
           () -> program.write(file, range.offset, range.length, number, false));
-      if (!scheduler.oneIn(4)) {
+      if (!scheduler.oneIn(4) && !(locked && faults.isApartFromService(program.node))) {
         read(program, file, range); // before another write hides a loss
       }
     } else if (choice == punch) {
@@ -176,6 +176,9 @@ final class OverwrittenFile extends SharedFile {
           fail(writers + " hold the same lock");
         }
         int choice = scheduler.oneIn(2) ? usual % FIRST_READ : scheduler.random.nextInt(CHOICES);
+        if (faults.isApartFromService(program.node)) {
+          choice = scheduler.oneOf(List.of(WRITE, RESIZE)); // a read that waits would prove nothing
+        }
         long begin = scheduler.moment();
         long start = scheduler.now();
         useOnce(program, file, choice);
@@ -183,11 +186,23 @@ final class OverwrittenFile extends SharedFile {
           own.onChangeBegunAt(begin);
         }
         program.node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(100)));
-        if (scheduler.now() - start > SLOW.toNanos()) {
+        if (scheduler.now() - start > SLOW.toNanos() && !faults.isApartFromService(program.node)) {
           readAll(program, file); // before the next change hides one that was overtaken
         }
       }
 
+    } catch (FsException e) {
+      if (program.node.membership().lostLeases() != own.lostLeases) {
+        // The failed change must not have arrived. The next holder's would soon hide it.
+        try (OpenFile other =
+            program
+                .node
+                .files()
+                .open(Objects.requireNonNull(inode), Program.O_RDONLY, Program.CALLER)) {
+          readAll(program, other);
+        }
+      }
+      throw e;
     } finally {
       holdings.remove(own);
     }

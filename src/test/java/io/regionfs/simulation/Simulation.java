@@ -71,8 +71,12 @@ final class Simulation {
     cluster.await(programs::hasFiles, () -> "the first node has not started");
     cluster.nodes.stream().skip(1).forEach(Host::start);
     // A file on many hosts is rarely complete under faults, but has races without them.
-    faults.begin(
-        features.stripes() && features.copies() > 1 ? WITH_FAULTS.dividedBy(3) : Duration.ZERO);
+    boolean beginsCalmly =
+        features.stripes() && features.copies() > 1 && !features.isOnly(Features.Load.APPENDS);
+    faults.begin(beginsCalmly ? WITH_FAULTS.dividedBy(3) : Duration.ZERO);
+    if (features.isOnly(Features.Load.LOCKS)) {
+      faults.preferCuts();
+    }
     if (features.loads().contains(Features.Load.LOCKS)) {
       var unused = cluster.network.intercept(new OrphanedChanges(cluster, faults));
     }
