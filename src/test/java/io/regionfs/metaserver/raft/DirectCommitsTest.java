@@ -13,10 +13,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class DirectCommitsTest {
-  @TempDir Path directory;
 
   @Test
-  void theThreadThatWritesTheLogOfASingleReplicaAnswers() throws Exception {
+  void theThreadThatWritesTheLogOfASingleReplicaAnswers(@TempDir Path directory) throws Exception {
     Set<String> answering = new HashSet<>();
     try (ReplicaCluster cluster = ReplicaCluster.start(1, directory)) {
       RaftLog log = cluster.leader().log();
@@ -32,7 +31,7 @@ class DirectCommitsTest {
 
   /** The engine's own thread begins snapshots, so it and the log's thread take turns. */
   @Test
-  void aSnapshotBetweenCommitsLosesNone() throws Exception {
+  void aSnapshotBetweenCommitsLosesNone(@TempDir Path directory) throws Exception {
     Replica expected = new Replica();
     try (ReplicaCluster cluster = ReplicaCluster.start(1, directory)) {
       for (int i = 1; i <= 100; i++) {
