@@ -63,6 +63,8 @@ import org.slf4j.LoggerFactory;
  *   <li>Otherwise the directories wait for the node for minutes, so commands return at once.
  *   <li>Directories with replicated files are changed only while other hosts have the journal too:
  *       see {@link ReplicatedJournal}. Queries then need the lease.
+ *   <li>After the loss of its lease, the node returns everything before it applies a command. The
+ *       service has closed its files, and could come to another result.
  *   <li>While an inode is returning, this node sends no command of its own that could need it.
  *   <li>Opening a file for reading is no command. It becomes one before the file can lose a name,
  *       and before it is returned.
@@ -93,6 +95,9 @@ final class DelegationState {
 
   /** For how many returns the kernel is dropping inodes. */
   private int leaving;
+
+  /** Whether {@link #names} may have opens and locks that have ended with a lease. */
+  private boolean outdated;
 
   private volatile boolean any;
 
@@ -202,6 +207,9 @@ final class DelegationState {
     List<Long> footprint = names.footprint(operation);
     if (journal.isSuspended() || frozen.containsAny(footprint)) {
       return Step.WAIT;
+    }
+    if (outdated) {
+      return beginReturnOfAll();
     }
     if (caller.refusedRoom
         || footprint.isEmpty()
@@ -468,6 +476,7 @@ final class DelegationState {
     boolean hadBackups = vital.backups(names) > 0;
     openForReaders(left);
     names.remove(left);
+    outdated &= names.count() > 0;
     frozen.onReturned(left);
     step.wanted().forEach(use::onReturned);
     if (!journal.returnsAny()) {
@@ -500,11 +509,13 @@ final class DelegationState {
     journal.onSalvaged();
     names = new DelegatedNamespace(node);
     frozen.clear();
+    outdated = false;
     any = false;
   }
 
   void onLeaseLost() {
 
     journal.onLeaseLost(any);
+    outdated = names.count() > 0;
   }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class SimulationTest {
   static LongStream seeds() {
     return LongStream.concat(
-        LongStream.rangeClosed(1, Rounds.of(50, 500)), LongStream.of(100_536, 500_025));
+        LongStream.rangeClosed(1, Rounds.of(50, 500)), LongStream.of(100_536, 500_025, 8_000_150));
   }
 
   @ParameterizedTest
