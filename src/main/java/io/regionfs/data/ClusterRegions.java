@@ -6,6 +6,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.AppendIds;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
@@ -254,7 +255,32 @@ public final class ClusterRegions implements Regions {
   @Override
   public RegionStat stat(InodeId inode, Layout known) {
     return follow(
-        inode, known, now -> Parts.sum(atPrimaries(now, host -> at(host).stat(inode, host))));
+        inode,
+        known,
+        now -> {
+          try {
+            return Parts.sum(atPrimaries(now, host -> at(host).confirmedStat(inode, host)));
+          } catch (PartFailure e) {
+            throw afterService(inode, e);
+          }
+        });
+  }
+
+  /**
+   * A primary with backups refuses while the metadata service is away. A close needs the service
+   * anyway, so it waits there: that wait ends when the node shuts down.
+   */
+  PartFailure afterService(InodeId inode, PartFailure failed) {
+    if (failed.failure().errno() == Errno.EAGAIN) {
+      try {
+        var unused = metadata.attributes(inode);
+      } catch (FsException e) {
+        if (e.isOutcomeUnknown()) {
+          return new PartFailure(failed.part(), e);
+        }
+      }
+    }
+    return failed;
   }
 
   @Override

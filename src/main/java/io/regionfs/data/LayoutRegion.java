@@ -290,28 +290,11 @@ public final class LayoutRegion implements Region {
           try {
             return region.finalStat();
           } catch (FsException e) {
-            throw afterService(new PartFailure(Parts.FIRST, e));
+            throw regions.afterService(inode, new PartFailure(Parts.FIRST, e));
           } catch (PartFailure e) {
-            throw afterService(e);
+            throw regions.afterService(inode, e);
           }
         });
-  }
-
-  /**
-   * A primary with backups refuses while the metadata service is away. A close needs the service
-   * anyway, so it waits there: that wait ends when the node shuts down.
-   */
-  private PartFailure afterService(PartFailure failed) {
-    if (failed.failure().errno() == Errno.EAGAIN) {
-      try {
-        var unused = regions.metadata().attributes(inode);
-      } catch (FsException e) {
-        if (e.isOutcomeUnknown()) {
-          return new PartFailure(failed.part(), e);
-        }
-      }
-    }
-    return failed;
   }
 
   @Override

@@ -116,6 +116,13 @@ public interface Regions extends AutoCloseable {
   /** Size and times from the home, without opening. */
   RegionStat stat(InodeId inode, NodeId home);
 
+  /**
+   * The same, but not from a host that a backup may have replaced. That one refuses with EAGAIN.
+   */
+  default RegionStat confirmedStat(InodeId inode, NodeId home) {
+    return stat(inode, home); // other hosts give no other
+  }
+
   /** The same, with the memory and the times of all parts. */
   default RegionStat stat(InodeId inode, Layout layout) {
     return stat(inode, onlyPrimary(layout));

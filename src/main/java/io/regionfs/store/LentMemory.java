@@ -443,6 +443,11 @@ public final class LentMemory implements Regions {
   }
 
   @Override
+  public RegionStat confirmedStat(InodeId inode, NodeId home) {
+    return new LocalRegion(find(inode)).stat();
+  }
+
+  @Override
   public boolean isEmpty(InodeId inode, NodeId home) {
     return wasNeverWritten(inode) || stat(inode, home).size() == 0;
   }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.replication.IncomingReplicas;
@@ -168,6 +169,27 @@ class FailOverFaultsTest extends WorstMoments {
     cluster.nodes.get(0).kill();
     try (OpenFile open = open(backup.node(), file)) {
       assertThat(new Program(backup.node()).read(open, 0, 8)).containsExactly(1);
+    }
+  }
+
+  /** As the close of a file that it has not used asks, which commits the answer. */
+  @Test
+  void aReplacedHomeDoesNotTakeTheSizeFromItsOwnMemory() {
+    List<NodeHost.Node> nodes = start(2);
+    NodeHost.Node former = nodes.get(0);
+    Program writer = new Program(nodes.get(1));
+    InodeId file = makeFile(former, directory(former, "replicas", "2"));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, false);
+      Layout known = cluster.consensus.layoutOf(file);
+      Runnable reconnect = cutOffFromService(cluster.nodes.get(0));
+      writer.write(open, 8, 8, 2, false);
+
+      var stat = cluster.inBackground(() -> former.core().home().regions().stat(file, known));
+      cluster.pass(Duration.ofSeconds(1));
+      reconnect.run();
+
+      assertThat(cluster.join(stat).size()).isEqualTo(16);
     }
   }
 }

@@ -14,7 +14,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 class SimulationTest {
   static LongStream seeds() {
     return LongStream.concat(
-        LongStream.rangeClosed(1, Rounds.of(50, 500)), LongStream.of(100_536, 500_025, 8_000_150));
+        LongStream.rangeClosed(1, Rounds.of(50, 500)),
+        LongStream.of(100_536, 500_025, 8_000_150, 9_000_435));
   }
 
   @ParameterizedTest
