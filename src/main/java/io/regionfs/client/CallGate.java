@@ -17,7 +17,7 @@ import io.regionfs.verbs.FabricListener;
  * <ul>
  *   <li>A call that names an addressee must name this node.
  *   <li>A call with a ticket must belong to a connection that the listener still has.
- *   <li>An introduction is answered when the sender's earlier processes have no connection left.
+ *   <li>An introduction goes on when the sender's earlier processes have no connection left.
  * </ul>
  *
  * @param memory accepts the one-sided connections of this process
@@ -31,13 +31,13 @@ record CallGate(ClusterMember self, FabricListener memory) {
     } else if (ticket != 0 && !memory.honours(ticket)) {
       responder.reply(Refusal.fenced());
     } else if (request.hasIntroduction()) {
-      introduce(request, responder);
+      introduce(request, responder, services);
     } else {
       services.handle(request, ticket == 0 ? responder : new Ticketed(responder, memory, ticket));
     }
   }
 
-  private void introduce(Request request, RpcResponder responder) {
+  private void introduce(Request request, RpcResponder responder, RpcHandler services) {
     Sender sender = request.getSender();
     long ticket = request.getTicket();
     if (request.getReadOnly()) { // it writes nothing, and must not close what others have opened
@@ -51,7 +51,7 @@ record CallGate(ClusterMember self, FabricListener memory) {
       var unused =
           memory
               .fenceAllBut(sender.getNode(), sender.getIncarnation())
-              .thenRun(() -> responder.reply(Reply.getDefaultInstance()));
+              .thenRun(() -> services.handle(request, responder));
     }
   }
 

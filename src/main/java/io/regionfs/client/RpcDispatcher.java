@@ -94,6 +94,7 @@ public final class RpcDispatcher implements RpcHandler {
     switch (request.getCallCase()) {
       case PING -> responder.reply(Reply.getDefaultInstance());
       case HOME -> pass(home, request, responder);
+      case INTRODUCTION -> introduce(request, responder);
       case ACTIVITY -> pass(activity, request, responder);
       case ORIGIN -> pass(origins, request, responder);
       case RECALL -> recall(request, responder);
@@ -105,6 +106,18 @@ public final class RpcDispatcher implements RpcHandler {
         }
       }
       default -> responder.reply(Refusal.of(Errno.EINVAL, "unknown kind of call"));
+    }
+  }
+
+  /**
+   * Without a ticket it is the leader's, which is about to free the locks of an earlier process.
+   */
+  private void introduce(Request request, RpcResponder responder) {
+    RpcHandler regions = home;
+    if (regions == null || request.getTicket() != 0) {
+      responder.reply(Reply.getDefaultInstance());
+    } else {
+      regions.handle(request, responder);
     }
   }
 

@@ -131,6 +131,13 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
 
   @Override
   public void handle(Request request, RpcResponder responder) {
+    if (request.hasIntroduction()) {
+      var unused =
+          changes
+              .endOfFenced(request.getSender().getNode())
+              .thenRun(() -> responder.reply(Reply.getDefaultInstance()));
+      return;
+    }
     HomeCall call = request.getHome();
     LongAdder count = counts.get(call.getCallCase());
     if (count != null) {

@@ -9,6 +9,7 @@ import io.regionfs.replication.CallerFence;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcResponder;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Supplier;
 
@@ -19,7 +20,7 @@ import java.util.function.Supplier;
  * before that call has ended. Safe for use by many threads.
  */
 final class RunningChanges {
-  private record Change(RpcResponder responder, Request request) {
+  private record Change(RpcResponder responder, Request request, CompletableFuture<Void> ended) {
     /** Also if an earlier process of the same node has sent it. */
     boolean precedes(Request other) {
       return request.getHome().getInode() == other.getHome().getInode()
@@ -32,7 +33,7 @@ final class RunningChanges {
   private final Queue<Change> running = new ConcurrentLinkedQueue<>();
 
   Reply run(Request request, RpcResponder responder, Supplier<Reply> work) {
-    Change change = new Change(responder, request);
+    Change change = new Change(responder, request, new CompletableFuture<>());
     running.add(change);
     try {
       return responder.isFenced()
@@ -40,7 +41,20 @@ final class RunningChanges {
           : CallerFence.during(responder::isFenced, work);
     } finally {
       running.remove(change);
+      change.ended.complete(null);
     }
+  }
+
+  /**
+   * Completes when the calls of a node's closed connections have ended. Until then, a file could
+   * change under the next holder of that node's lock.
+   */
+  CompletableFuture<Void> endOfFenced(int node) {
+    return CompletableFuture.allOf(
+        running.stream()
+            .filter(change -> change.request.getNode() == node && change.responder.isFenced())
+            .map(Change::ended)
+            .toArray(CompletableFuture<?>[]::new));
   }
 
   /**

@@ -1,10 +1,13 @@
 package io.regionfs.simulation;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.data.Region;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 class LockFaultsTest extends WorstMoments {
@@ -35,6 +38,32 @@ class LockFaultsTest extends WorstMoments {
       try (OpenFile second = open(other.node(), file)) {
         assertThatThrownBy(() -> lock(second)).hasMessageContaining("EAGAIN");
       }
+    }
+  }
+
+  @Test
+  @SuppressWarnings("MustBeClosedChecker") // the killed process never closes
+  void theLockOfAKilledNodePassesOnOnlyAfterItsChangeHasEnded() {
+    Program home = new Program(start(2).get(0));
+    InodeId file = makeFile(home.node, directory(home.node, "replicas", "2"));
+    NodeHost killed = cluster.add(AMPLE_BYTES, "dirsync");
+    try (OpenFile own = open(home.node, file)) {
+      home.write(own, 0, 8, 1, false);
+      lock(open(killed.node(), file));
+      Region far =
+          killed.node().core().home().regions().open(file, cluster.consensus.layoutOf(file), false);
+      Runnable release = cluster.network.hold(call -> call.request().getHome().getCopy() != 0);
+      killed.process().execute(() -> far.truncate(0));
+      cluster.pass(Duration.ofMillis(100));
+      killed.kill();
+      cluster.startAgain(killed);
+
+      lock(own);
+
+      long[] first = home.read(own, 0, 8);
+      release.run();
+      cluster.pass(Duration.ofSeconds(1));
+      assertThat(home.read(own, 0, 8)).isEqualTo(first);
     }
   }
 }
