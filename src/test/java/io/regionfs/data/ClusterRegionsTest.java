@@ -44,12 +44,13 @@ final class ClusterRegionsTest {
                 if (refusals.getAndDecrement() > 0) {
                   throw new FsException(Errno.EAGAIN, "this host is becoming the home");
                 }
-                return method.getName().equals("stat") ? STAT : found;
+                return method.getName().equals("confirmedStat") ? STAT : found;
               }),
           fake(
               Metadata.class,
               (proxy, method, arguments) -> {
-                throw new UnsupportedOperationException(method.getName());
+                assertThat(method.getName()).isEqualTo("attributes");
+                return null; // the service is there
               }));
 
   private static <T> T fake(Class<T> type, InvocationHandler answers) {
