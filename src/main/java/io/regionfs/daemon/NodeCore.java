@@ -225,6 +225,7 @@ public final class NodeCore {
               journal,
               new DelegatedRegions(lent()),
               hosts -> JournalSessions.askToSend(others, joined.node(), hosts),
+              succession == null ? joined::joinAgain : beforeReturn,
               beforeReturn);
       if (sent && succession == null) {
         joined.joinAgain();

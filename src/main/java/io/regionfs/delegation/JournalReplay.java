@@ -35,6 +35,7 @@ public final class JournalReplay {
    * journal.
    *
    * @param askBackups has hosts send their replicas of the journal; false if one has not answered
+   * @param joinAgain runs if the lease has ended, which a starting node does not renew
    * @param beforeReturn runs when the service has the commands, and no other node can use the
    *     directories yet
    * @return whether there were any commands. The node then has to join again, because they open
@@ -46,17 +47,18 @@ public final class JournalReplay {
       List<Path> journal,
       OwnRegions regions,
       Predicate<List<NodeId>> askBackups,
+      Runnable joinAgain,
       Runnable beforeReturn)
       throws IOException {
     List<Delegated> left = CommandJournal.read(journal);
     boolean refused = false;
     for (Delegated.Builder batch : batches(left)) {
-      refused |= send(service, batch.setAfterBackups(true)).getErrno() != 0;
+      refused |= sendAsMember(service, batch.setAfterBackups(true), joinAgain).getErrno() != 0;
     }
     beforeReturn.run();
     boolean fromBackups = returnAll(service, node, askBackups, left.isEmpty() ? BACKUP_NANOS : 0);
     if (refused) {
-      new RefusedJournal(service, node.value(), regions).salvage(left);
+      new RefusedJournal(service, node.value(), regions).awaitSalvage(left);
     }
     for (Path path : journal) {
       Files.deleteIfExists(path);
@@ -139,6 +141,20 @@ public final class JournalReplay {
       }
     }
     return batches;
+  }
+
+  private static Reply sendAsMember(Service service, Delegated.Builder batch, Runnable joinAgain) {
+    while (true) {
+      try {
+        return send(service, batch);
+      } catch (FsException e) {
+        if (e.errno() != Errno.ESTALE) {
+          throw e;
+        }
+        LOG.warn("The lease has run out during the start; joining again");
+        joinAgain.run();
+      }
+    }
   }
 
   /** The reply is a refusal if the journal is closed. */

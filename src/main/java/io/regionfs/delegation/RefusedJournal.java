@@ -16,6 +16,7 @@ import io.regionfs.proto.Rename;
 import io.regionfs.proto.Salvage;
 import io.regionfs.proto.Salvaged;
 import io.regionfs.proto.SalvagedFile;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -41,8 +42,11 @@ final class RefusedJournal {
   /** With the longest names, so many fit into one message. */
   private static final int FILES_AT_ONCE = 64;
 
+  /** EIO: the root or one of the files is delegated to a node that is away. */
   private static final Set<Errno> PASSING =
-      Set.of(Errno.ETIMEDOUT, Errno.ENOTCONN, Errno.EINTR, Errno.ENOSPC);
+      Set.of(Errno.ETIMEDOUT, Errno.ENOTCONN, Errno.EINTR, Errno.ENOSPC, Errno.EIO);
+
+  private static final Duration PAUSE = Duration.ofSeconds(5);
 
   private final Service service;
   private final int home;
@@ -76,7 +80,7 @@ final class RefusedJournal {
    * Repeating this does no harm.
    *
    * @param batches of one journal, at least one; the service may have applied the first commands
-   * @throws FsException if the service does not answer
+   * @throws FsException if it has to be repeated later
    */
   void salvage(List<Delegated> batches) {
     SortedMap<Long, Command> refused = new TreeMap<>();
@@ -113,6 +117,26 @@ final class RefusedJournal {
     }
     if (!directory.isEmpty()) {
       LOG.error("The files that these changes made are in /{} of the filesystem", directory);
+    }
+  }
+
+  /** The same, but waits for absent nodes: until they return, or their directories are released. */
+  void awaitSalvage(List<Delegated> batches) {
+    while (true) {
+      try {
+        salvage(batches);
+        return;
+      } catch (FsException e) {
+        if (e.errno() != Errno.EIO) {
+          throw e;
+        }
+        LOG.warn("The last files of this host cannot get their names yet: {}", e.detail());
+      }
+      try {
+        service.environment().sleep(PAUSE);
+      } catch (InterruptedException e) {
+        throw new FsException(Errno.EINTR, "interrupted while files wait for their names", e);
+      }
     }
   }
 

@@ -11,8 +11,11 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.simulation.NodeHost;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The directories of a lost host become usable by themselves, and its last files are kept. */
 class LostHolderTest extends DelegationScript {
@@ -113,6 +116,49 @@ class LostHolderTest extends DelegationScript {
     cluster.startAgain(lost);
     assertThat(names(other, directory)).containsExactlyInAnyOrder("renamed", "result");
     assertThat(other.metadata().checkQuotas(false).getDifferencesList()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void theFilesGetTheirNamesAlthoughTheHolderOfTheRootIsAway(boolean restarts) {
+    if (restarts) {
+      lost.kill();
+    }
+    Runnable deliver = cluster.network.drop(call -> call.request().getOperation().hasSalvage());
+    awaitRelease();
+    NodeHost holder = add();
+    cluster.eventually(
+        () -> {
+          for (int i = 0; i < 20; i++) {
+            file(holder, InodeId.ROOT, "f");
+            holder.files().unlink(InodeId.ROOT, Name.of("f"));
+          }
+          assertThat(holderOf(InodeId.ROOT)).isEqualTo(holder.id());
+        });
+    Runnable report =
+        cluster.network.drop(call -> call.request().getOperation().getDelegated().getSentBy() != 0);
+    holder.kill();
+    cluster.awaitLeaseEnd(holder);
+    deliver.run();
+    if (restarts) {
+      lost.start();
+    }
+    cluster.pass(Duration.ofMinutes(1));
+    report.run();
+    cluster.pass(Duration.ofSeconds(30));
+    assertSalvaged();
+  }
+
+  @Test
+  void aHostStartsAlthoughItsLeaseEndsBeforeItHasSentItsChanges() {
+    lost.kill();
+    Runnable deliver = cluster.network.drop(call -> call.request().getOperation().hasDelegated());
+    reconnect.run();
+    lost.start();
+    cluster.pass(Duration.ofSeconds(30));
+    deliver.run();
+    cluster.await(lost::isUp, () -> "it does not start");
+    assertThat(names(other, directory)).containsExactlyInAnyOrder("renamed", "result");
   }
 
   @Test
