@@ -188,7 +188,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
         inode -> {
           Attributes made = metadata.create(inode);
           watch(inode, made);
-          replicateUnwritten(made);
+          emptyFiles.replicateNew(made);
           return made;
         });
   }
@@ -304,14 +304,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     if (file.type() == FileType.FILE && file.atHome() && file.size() == 0) {
       emptyFiles.makeRegionOfOpen(file, file.layout().wanted());
     } else if (file.size() == 0) {
-      replicateUnwritten(file);
-    }
-  }
-
-  /** Without backups, an empty file could not be written any more after the loss of its home. */
-  private void replicateUnwritten(Attributes file) {
-    if (file.type() == FileType.FILE && file.layout().wanted() > 1) {
-      emptyFiles.makeRegion(file, file.layout().wanted());
+      emptyFiles.replicateNew(file);
     }
   }
 
@@ -417,7 +410,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
           watch(inode, made.attributes());
           if (!inode.openForWrite()) {
             try {
-              replicateUnwritten(made.attributes());
+              emptyFiles.replicateNew(made.attributes());
             } catch (RuntimeException e) {
               made.hold().close();
               throw e;
