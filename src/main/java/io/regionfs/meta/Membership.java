@@ -1,5 +1,6 @@
 package io.regionfs.meta;
 
+
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -254,6 +255,9 @@ public final class Membership implements AutoCloseable {
     endLease();
     long sent = environment.nanos();
     Reply answer = askToJoin(node, Duration.ZERO);
+    if (isToldToWait(answer)) {
+      answer = askToJoin(node, Duration.ZERO); // after a restart, the service only waits for this
+    }
     long refused = environment.nanos();
     if (isToldToWait(answer)) {
       LOG.info("Waiting for the end of an earlier process of this node");

@@ -9,7 +9,9 @@ import io.regionfs.proto.ProcessSite;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Sender;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <table>
  *   <caption>The first row that applies decides</caption>
- *   <tr><td>both processes lock the same file<td>admitted
+ *   <tr><td>both processes lock the same file<td>admitted when it asks for the second time
  *   <tr><td>the earlier process still renews its lease<td>refused
  *   <tr><td>a copy of the directory without the memory, unless it has the same name and the earlier
  *       address is vacant<td>refused
@@ -44,6 +46,11 @@ final class NodeAdmission {
   private final Duration cacheLease;
   private final @Nullable NodeCalls nodes;
 
+  /** By node: the last process that has asked to follow one with the same lock. */
+  private final Map<Integer, FirstAsk> firstAsks = new HashMap<>();
+
+  private record FirstAsk(long process, long replaces, long sequence) {}
+
   /**
    * @param nodes null: nodes cannot be called
    */
@@ -60,19 +67,28 @@ final class NodeAdmission {
   /**
    * To be called after a barrier has passed.
    *
+   * @param sequence of the call
    * @param waited since this process was first told to ask again
    * @param propose sends the command of a process that is admitted
    */
   CompletableFuture<Reply> admit(
-      AddNode joining, Duration waited, Function<AddNode, CompletableFuture<Reply>> propose) {
+      AddNode joining,
+      long sequence,
+      Duration waited,
+      Function<AddNode, CompletableFuture<Reply>> propose) {
     Holder holder = holder(joining.getKey());
     if (holder == null || !Nodes.isNewProcess(joining, holder.identity)) {
       return propose.apply(joining);
     }
     AddNode replacing = joining.toBuilder().setReplaces(holder.identity.getIncarnation()).build();
     ProcessSite site = joining.getSite();
-    if (!joining.hasSite() || site.getLock() == holder.identity.getSite().getLock()) {
+    if (!joining.hasSite()) {
       return replace(holder, replacing, propose);
+    }
+    if (site.getLock() == holder.identity.getSite().getLock()) {
+      return !holder.living || firstAsk(holder, replacing, sequence).sequence < sequence
+          ? replace(holder, replacing, propose)
+          : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity));
     }
     if (hasRenewedWithin(holder, waited.minus(cacheLease.dividedBy(2)))) {
       return refusal(Errno.EPERM, running(holder.identity));
@@ -97,6 +113,18 @@ final class NodeAdmission {
                   ? replace(holder, replacing, propose)
                   : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity));
             });
+  }
+
+  /**
+   * The lock says that one of the two processes has ended, but not which: the join of a killed
+   * process can arrive after that of its successor. Only a living one asks again.
+   */
+  private FirstAsk firstAsk(Holder holder, AddNode joining, long sequence) {
+    return firstAsks.merge(
+        holder.node,
+        new FirstAsk(joining.getIncarnation(), joining.getReplaces(), sequence),
+        (known, now) ->
+            known.process == now.process && known.replaces == now.replaces ? known : now);
   }
 
   private CompletableFuture<Reply> replace(

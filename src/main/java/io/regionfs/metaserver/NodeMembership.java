@@ -1,5 +1,6 @@
 package io.regionfs.metaserver;
 
+
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.FixedReplies;
@@ -107,7 +108,12 @@ final class NodeMembership {
     return proposals
         .barrier()
         .thenCompose(
-            passed -> admission.admit(call.getJoin(), waited, admitted -> add(request, admitted)));
+            passed ->
+                admission.admit(
+                    call.getJoin(),
+                    request.getSequence(),
+                    waited,
+                    admitted -> add(request, admitted)));
   }
 
   private CompletableFuture<Reply> add(Request request, AddNode identity) {

@@ -104,8 +104,10 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
   }
 
   @Test
-  void aRestartUnderTheSameLockDoesNotWait() throws IOException {
+  void aRestartUnderTheSameLockOnlyHasToAskTwice() throws IOException {
     startOriginal();
+    refused(Errno.EBUSY, join(elsewhere(2).setSite(ORIGINAL.getSite()), 0));
+    assertLiving(1);
     done(join(elsewhere(2).setSite(ORIGINAL.getSite()), 0));
     assertLiving(2);
   }
@@ -135,6 +137,7 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
     done(send(from(1).setOperation(Operation.newBuilder().setLock(lock))));
 
     AddNode.Builder successor = elsewhere(2).setSite(ORIGINAL.getSite());
+    refused(Errno.EBUSY, join(successor, 0)); // the first call always is
     refused(Errno.EBUSY, join(successor, 0));
     assertThat(replica.<Integer>read(names -> names.locks().total())).isEqualTo(1);
     answers.set(true);

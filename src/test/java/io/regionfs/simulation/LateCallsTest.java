@@ -10,6 +10,8 @@ import io.regionfs.model.Name;
 import io.regionfs.model.NotPrimaryException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -99,5 +101,44 @@ class LateCallsTest {
     cluster.pass(Duration.ofSeconds(30));
 
     assertThat(cluster.operator().checkQuotas().hosts()).allMatch(host -> host.different() == 0);
+  }
+
+  @Test
+  void theJoinOfAKilledProcessDoesNotReplaceItsSuccessor() {
+    List<Runnable> late = new ArrayList<>();
+    var unused =
+        cluster.network.intercept(
+            (call, responder, next) -> {
+              if (late.isEmpty() && call.request().getMembership().hasJoin()) {
+                late.add(() -> next.handle(call.request(), responder));
+              } else {
+                next.handle(call.request(), responder);
+              }
+            });
+    other.kill();
+    other.start();
+    cluster.await(() -> !late.isEmpty(), () -> "it does not join");
+    other.kill();
+    cluster.startAgain(other);
+    for (int i = 0; i < 10; i++) { // the network loses some calls of a dead process
+      late.get(0).run();
+    }
+    cluster.pass(Duration.ofSeconds(5));
+    write(other);
+    assertThat(other.node().membership().lostLeases()).isZero();
+  }
+
+  @Test
+  void aFileThatHasItsNameIsMadeAlthoughItsHomeIsLost() {
+    Programs.setAttribute(home.node(), InodeId.ROOT, "replicas", "2");
+    Programs.setAttribute(home.node(), InodeId.ROOT, "home", home.name);
+    home.kill();
+    InodeId made =
+        other.files().makeFile(InodeId.ROOT, Name.of("new"), 0666, Program.CALLER).inode();
+    cluster.startAgain(home);
+    try (OpenFile open = other.files().open(made, Program.O_RDWR, Program.CALLER)) {
+      new Program(other.node()).write(open, 0, 8, 1, false);
+      assertThat(cluster.consensus.layoutOf(made).part(0).inSync()).containsExactly(other.id());
+    }
   }
 }
