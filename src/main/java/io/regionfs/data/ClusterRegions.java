@@ -145,9 +145,10 @@ public final class ClusterRegions implements Regions {
   public LayoutRegion open(InodeId inode, Layout known, boolean mayBeNew) {
     ConfirmedLayout confirmed = new ConfirmedLayout(environment, metadata, inode);
     Function<Layout, Region> open =
-        mayBeNew
-            ? now -> confirmed.whileValid(now, () -> openParts(inode, now, known))
-            : now -> openParts(inode, now, null);
+        now ->
+            mayBeNew && !confirmed.isWritten()
+                ? confirmed.whileValid(now, () -> openParts(inode, now, known))
+                : openParts(inode, now, null);
     return follow(inode, known, now -> new LayoutRegion(inode, now, open.apply(now), this));
   }
 

@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NotPrimaryException;
@@ -12,8 +13,9 @@ import java.util.function.Supplier;
 
 /**
  * The layout under which the regions of a file are made. A host makes no region of a file that has
- * left it, or was deleted, but its next process does not know of that. So a late attempt asks the
- * service first. For one thread at a time.
+ * left it, or was deleted, but its next process does not know of that. Nor does a host know which
+ * regions it has lost with its memory. So a late attempt asks the service first. For one thread at
+ * a time.
  */
 public final class ConfirmedLayout {
   /** Less than a node needs to start again. */
@@ -23,6 +25,7 @@ public final class ConfirmedLayout {
   private final Metadata metadata;
   private final InodeId inode;
   private long askedAt;
+  private boolean written;
 
   /** For layouts that the service tells from now on. */
   public ConfirmedLayout(Environment environment, Metadata metadata, InodeId inode) {
@@ -38,18 +41,27 @@ public final class ConfirmedLayout {
     if (now - askedAt <= VALID_NANOS) {
       return known;
     }
-    Layout layout = metadata.attributes(inode).layout();
+    Attributes file = metadata.attributes(inode);
     askedAt = now;
-    return layout;
+    written = file.size() > 0;
+    return file.layout();
   }
 
-  /** Each attempt of the operation fails if a primary of this layout has been replaced. */
+  /** Whether the file had bytes when the service was last asked. A missing region is then lost. */
+  public boolean isWritten() {
+    return written;
+  }
+
+  /**
+   * Each attempt of the operation fails if a primary of this layout has been replaced, or the file
+   * is written.
+   */
   <T> T whileValid(Layout layout, Supplier<T> operation) {
     List<T> result = new ArrayList<>(1);
     AttemptGuard.runAlso(
         () -> {
           Layout now = refresh(layout);
-          if (!now.primaries().containsAll(layout.primaries())) {
+          if (written || !now.primaries().containsAll(layout.primaries())) {
             throw new NotPrimaryException(inode, now.version());
           }
         },

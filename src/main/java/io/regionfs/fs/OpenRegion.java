@@ -240,13 +240,14 @@ final class OpenRegion {
 
   @SuppressWarnings("MustBeClosed") // closed here or by close()
   private void make(@Nullable Instant mtime) {
-    layout = confirmed.refresh(layout);
-    Region made = regions.open(id, layout, true);
+    refreshIfLate();
+    Region made = regions.open(id, layout, !confirmed.isWritten());
     try {
+      refreshIfLate();
       if (layout.wanted() > 1) {
         regions.keepCopies(id, layout, layout.wanted());
       }
-      if (mtime != null) {
+      if (mtime != null && !confirmed.isWritten()) {
         made.setModified(mtime);
       }
     } catch (RuntimeException e) {
@@ -254,6 +255,14 @@ final class OpenRegion {
       throw e;
     }
     attached(made);
+  }
+
+  /** Another node may have moved or written the file since this one opened it. */
+  private void refreshIfLate() {
+    layout = confirmed.refresh(layout);
+    if (confirmed.isWritten()) {
+      unwritten = null;
+    }
   }
 
   /** The deadline for a call of {@link #attach} that begins now. Needs no lock. */

@@ -114,6 +114,31 @@ class NewFileFaultsTest extends WorstMoments {
   }
 
   @Test
+  void aFirstWriterThatIsLateDoesNotMakeALostFileEmpty() {
+    Program late = new Program(start(2).get(1));
+    NodeHost home = cluster.nodes.get(0);
+    InodeId file = makeFile(home.node(), InodeId.ROOT);
+    Runnable deliver = cluster.network.drop(call -> call.request().getHome().hasAttach());
+    var opening = cluster.inBackground(() -> open(late.node, file));
+    cluster.pass(Duration.ofSeconds(1));
+    try (OpenFile open = open(home.node(), file)) {
+      new Program(home.node()).write(open, 0, 8, 1, false);
+    }
+    home.files().sync();
+    home.kill();
+    home.loseMemory();
+    cluster.startAgain(home);
+
+    deliver.run();
+
+    try (OpenFile open = cluster.join(opening)) {
+      assertThat(catchThrowableOfType(FsException.class, () -> late.read(open, 0, 8)))
+          .hasMessageContaining("EIO");
+    }
+    assertThat(home.files().attributes(file).size()).isEqualTo(8);
+  }
+
+  @Test
   void aFileWithCopiesThatIsRemovedWhileItIsMadeLeavesNothing() throws InterruptedException {
     List<NodeHost.Node> nodes = start(2);
     InodeId top = directory(nodes.get(0), "replicas", "2");
