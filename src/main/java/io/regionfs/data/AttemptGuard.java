@@ -3,8 +3,8 @@ package io.regionfs.data;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets a caller decide before each attempt of an operation at another host whether the operation
- * may still be made. An attempt may come long after the caller has begun, when the network is back.
+ * Lets a caller decide before each attempt of an operation whether the operation may still be made.
+ * An attempt may come long after the caller has begun, when the network is back.
  */
 public final class AttemptGuard {
   private static final ThreadLocal<@Nullable Runnable> CHECK = new ThreadLocal<>();

@@ -12,6 +12,7 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.ChangeWord;
+import io.regionfs.store.CallerFence;
 import io.regionfs.store.ChangeOrder;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.MemoryBytes;
@@ -543,6 +544,10 @@ public final class PrimaryReplica implements ChangeOrder {
           int first = runs.first();
           if (runs.last() - first > PIECE_BYTES) {
             throw new IllegalArgumentException("pages of " + runs.last() + " bytes");
+          }
+          long end = Math.min(offset + runs.last(), region.slot().size());
+          if (offset + first < end) {
+            region.reserve(offset + first, end - offset - first); // before any backup changes
           }
           hosts.withBuffer(
               buffer -> {

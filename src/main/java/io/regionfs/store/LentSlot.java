@@ -89,6 +89,7 @@ public final class LentSlot {
         return operation.get();
       } catch (AllowanceNeeded needed) {
         host.allowances().ask(this, needed.bytes());
+        CallerFence.check();
       }
     }
   }

@@ -87,6 +87,7 @@ public final class LocalRegion implements Region {
   private <T> T allocating(Supplier<T> operation) {
     long start = region.context().environment().nanos();
     while (true) {
+      CallerFence.check();
       try {
         return fenced(operation);
       } catch (FsException e) {
@@ -222,12 +223,14 @@ public final class LocalRegion implements Region {
   @Override
   public void truncate(long size) {
     OffsetChecks.checkSize(size);
+    CallerFence.check();
     runFenced(() -> region.changes().truncate(size));
   }
 
   @Override
   public void extend(long size) {
     OffsetChecks.checkSize(size);
+    CallerFence.check();
     runFenced(() -> region.changes().extend(size));
   }
 

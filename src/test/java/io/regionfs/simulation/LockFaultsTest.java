@@ -2,13 +2,17 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.regionfs.data.Region;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class LockFaultsTest extends WorstMoments {
   private static void lock(OpenFile file) {
@@ -38,6 +42,34 @@ class LockFaultsTest extends WorstMoments {
       try (OpenFile second = open(other.node(), file)) {
         assertThatThrownBy(() -> lock(second)).hasMessageContaining("EAGAIN");
       }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aWriteThatWaitsForAQuotaAtItsOwnHostEndsWithItsLock(boolean append) {
+    Program next = new Program(start(2).get(1));
+    NodeHost home = cluster.nodes.get(0);
+    var unused = cluster.operator().limitBytes(InodeId.ROOT, 1 << 20);
+    InodeId file = makeFile(home.node(), InodeId.ROOT);
+    try (OpenFile own = open(home.node(), file);
+        OpenFile other = open(next.node, file)) {
+      lock(own);
+      Runnable reconnect = cluster.network.drop(call -> call.from().equals(home.name));
+      Program writer = new Program(home.node());
+      var failure =
+          cluster.inBackground(
+              () ->
+                  catchThrowableOfType(
+                      FsException.class, () -> writer.write(own, 0, 8, 1, append)));
+      cluster.pass(Duration.ofSeconds(15));
+      lock(other);
+
+      reconnect.run();
+
+      cluster.pass(Duration.ofSeconds(5));
+      assertThat(next.read(other, 0, 8)).isEmpty();
+      assertThat(cluster.join(failure)).hasMessageContaining("EIO");
     }
   }
 

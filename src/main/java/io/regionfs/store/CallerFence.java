@@ -1,5 +1,6 @@
-package io.regionfs.replication;
+package io.regionfs.store;
 
+import io.regionfs.data.AttemptGuard;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import java.util.function.BooleanSupplier;
@@ -7,8 +8,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stops another host's change whose connection has ended while it waited for its turn. The locks of
- * that host may have passed on, and it would overwrite what their next holder writes.
+ * Stops a change that has waited at its home, for its turn or for a quota, if its caller's locks
+ * may have passed on. It would overwrite what their next holder writes. Another host's change is
+ * stopped by the end of its connection, and a change of this host by its {@link AttemptGuard}.
  */
 public final class CallerFence {
   private static final ThreadLocal<@Nullable BooleanSupplier> FENCED = new ThreadLocal<>();
@@ -25,7 +27,8 @@ public final class CallerFence {
   }
 
   /** To be called after the last wait, before anything is changed. */
-  static void check() {
+  public static void check() {
+    AttemptGuard.check();
     BooleanSupplier fenced = FENCED.get();
     if (fenced != null && fenced.getAsBoolean()) {
       throw new FsException(Errno.EAGAIN, "the caller's connection has ended");
