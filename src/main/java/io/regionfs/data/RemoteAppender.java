@@ -107,7 +107,8 @@ final class RemoteAppender {
     }
     AppendReply turn = reserve(TURN_BYTES);
     if (turn.getToken() == 0) {
-      throw new FsException(Errno.EIO, "the first part of the file gives no turn");
+      // The slot is marked as direct. Parts are never passed through, so a move has marked it.
+      throw new FsException(Errno.EAGAIN, "the first part of the file is about to move");
     }
     return new OrderedTurn(turn);
   }
