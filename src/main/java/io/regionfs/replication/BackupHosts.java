@@ -131,9 +131,13 @@ final class BackupHosts implements AutoCloseable {
     return tryCall(inode, backup, HomeCall.newBuilder().setPull(pull));
   }
 
-  /** Tells a backup of the appends whose senders may not have got their answers. */
-  void passOnAppends(InodeId inode, LentRegion region, Backup backup) {
-    EarlierAppends earlier = appends.get().forBackup(region);
+  /** The appends whose senders may not have got their answers, the oldest first. */
+  EarlierAppends earlierAppends(LentRegion region) {
+    return appends.get().forBackup(region);
+  }
+
+  /** Tells a backup of appends whose bytes it has. */
+  void passOnAppends(InodeId inode, EarlierAppends earlier, Backup backup) {
     if (!earlier.equals(EarlierAppends.getDefaultInstance())) {
       boolean unused = tryCall(inode, backup, HomeCall.newBuilder().setEarlierAppends(earlier));
     }

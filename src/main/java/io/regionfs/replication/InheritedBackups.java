@@ -1,11 +1,18 @@
 package io.regionfs.replication;
 
+import io.regionfs.data.ReadSink;
+import io.regionfs.data.Region;
 import io.regionfs.data.Slot;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.EarlierAppends;
+import io.regionfs.proto.KnownAppend;
 import io.regionfs.store.LentRegion;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -95,8 +102,64 @@ final class InheritedBackups {
       return false;
     }
     long range = region.slot().writtenRange();
-    primary.resync().send(backup.region(), itsSize, size);
+    if (itsSize < size) {
+      sendTail(backup, itsSize, size);
+    }
     primary.resync().send(backup.region(), Slot.writtenFrom(range), Slot.writtenTo(range));
     return true;
+  }
+
+  /**
+   * The backup may replace this host after any step. So it gets the bytes of an append together
+   * with the id. If this host has lost ids, the backup learns that before it gets any bytes.
+   */
+  private void sendTail(Backup backup, long from, long to) {
+    EarlierAppends earlier = hosts.earlierAppends(region);
+    if (earlier.getCompleteNanos() != 0) {
+      List<KnownAppend> below =
+          earlier.getAppendsList().stream().filter(one -> one.getOffset() < from).toList();
+      hosts.passOnAppends(
+          inode, earlier.toBuilder().clearAppends().addAllAppends(below).build(), backup);
+    }
+    long sent = from;
+    for (LackingAppend append : appendsBetween(earlier.getAppendsList(), from, to)) {
+      primary.resync().send(backup.region(), sent, append.offset());
+      send(backup.region(), append);
+      sent = append.offset() + append.length();
+    }
+    primary.resync().send(backup.region(), sent, to);
+  }
+
+  /** The length may include bytes that were written behind the append. */
+  private record LackingAppend(long id, long offset, int length) {}
+
+  /**
+   * In the order of their offsets. Omits those that a truncation has cut off before a later one.
+   */
+  private static Deque<LackingAppend> appendsBetween(
+      List<KnownAppend> oldestFirst, long from, long to) {
+    Deque<LackingAppend> lacking = new ArrayDeque<>();
+    long end = to;
+    for (int i = oldestFirst.size() - 1; i >= 0; i--) {
+      KnownAppend one = oldestFirst.get(i);
+      if (one.getOffset() >= from && one.getOffset() < end) {
+        int length = (int) Math.min(BackupHosts.BUFFER_BYTES, end - one.getOffset());
+        lacking.addFirst(new LackingAppend(one.getId(), one.getOffset(), length));
+        end = one.getOffset();
+      }
+    }
+    return lacking;
+  }
+
+  private void send(Region backup, LackingAppend append) {
+    long offset = append.offset();
+    int length = append.length();
+    hosts.withBuffer(
+        buffer -> {
+          region.read(offset, length, buffer, ReadSink.into(buffer, length));
+          if (backup.appendAt(offset, buffer, 0, length, append.id()) != offset) {
+            throw new FsException(Errno.EIO, "the copy has another size");
+          }
+        });
   }
 }

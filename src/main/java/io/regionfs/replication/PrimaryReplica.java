@@ -175,6 +175,11 @@ public final class PrimaryReplica implements ChangeOrder {
   }
 
   @Override
+  public void catchUpBackups() {
+    inOrder(() -> {});
+  }
+
+  @Override
   public void recallWriteLease() {
     inOrder(() -> {});
   }

@@ -335,7 +335,7 @@ final class Resync {
                   Long.MAX_VALUE,
                   (from, to) -> one.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, from, to - from));
           one.setModified(region.slot().stat().mtime());
-          hosts.passOnAppends(inode, region, backup);
+          hosts.passOnAppends(inode, hosts.earlierAppends(region), backup);
         });
     if (primary.backups().contains(backup)) {
       primary.completed(backup);

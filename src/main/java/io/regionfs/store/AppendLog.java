@@ -62,10 +62,12 @@ public final class AppendLog {
     long id = query.id();
     InodeId inode = region.slot().inode();
     Long replicated = region.changes().appends().find(id);
-    long offset =
-        replicated != null
-            ? replicated
-            : records == null ? AppendRecords.NOT_MADE : records.find(id, inode);
+    if (replicated != null) {
+      // The answer acknowledges the append, which a former home may have sent to this host only.
+      region.changes().catchUpBackups();
+      return replicated;
+    }
+    long offset = records == null ? AppendRecords.NOT_MADE : records.find(id, inode);
     if (offset == AppendRecords.NOT_MADE && query.ageNanos() > 0 && !wouldKnow(region, query)) {
       throw AppendRecords.unknown(inode);
     }

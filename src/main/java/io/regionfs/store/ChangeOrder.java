@@ -51,6 +51,9 @@ public interface ChangeOrder {
   /** When this returns, no other host has a write lease. */
   void recallWriteLease();
 
+  /** When this returns, each backup that may replace this host has the appends that it has. */
+  void catchUpBackups();
+
   /**
    * The region is gone from this host. Does not wait.
    *

@@ -121,6 +121,17 @@ public final class RegionChanges {
     }
   }
 
+  /** As {@link ChangeOrder#catchUpBackups}. EAGAIN while the backups are not known. */
+  void catchUpBackups() {
+    boolean undecided = region.role().is(Role.UNDECIDED); // first: it ends after the order is set
+    ChangeOrder at = order;
+    if (at != null) {
+      at.catchUpBackups();
+    } else if (undecided) {
+      throw new FsException(Errno.EAGAIN, "this host is becoming the home of the region");
+    }
+  }
+
   public KnownAppends appends() {
     return appends;
   }

@@ -1,0 +1,158 @@
+package io.regionfs.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.HomeCall;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A file gets another home during an append. */
+class AppendFaultsTest extends WorstMoments {
+  @Test
+  void anAppendToAStripedFileWaitsWhileTheFirstPartIsHandedOver() throws InterruptedException {
+    NodeHost.Node first = start(2).get(0);
+    InodeId file = makeFile(first, directory(first, "stripe", "2x64K"));
+    Program writer = new Program(start(1).get(0));
+    NodeHost target = cluster.add(AMPLE_BYTES, "dirsync");
+    NodeId home = cluster.consensus.layoutOf(file).home();
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      Predicate<Network.Call> handOver = call -> promotes(call, target);
+      List<Network.Call> sent = cluster.network.record(handOver);
+      Runnable deliver = cluster.network.hold(handOver);
+      var appended =
+          cluster.runInBackground(
+              () -> {
+                cluster.eventually(() -> assertThat(sent).isNotEmpty());
+                cluster.scheduler.after(Duration.ofSeconds(3).toNanos(), deliver);
+                writer.write(open, 0, 8, 2, true);
+              });
+
+      var unused = cluster.operator().move(file, home, target.name);
+
+      assertThat(cluster.join(appended)).isTrue();
+      assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anAppendThatANewHomeHasPassedOnIsNotRepeatedAtTheNextHome(boolean idIsLost) {
+    try (HalfReplicatedAppend append = new HalfReplicatedAppend()) {
+      Runnable ask = cluster.network.drop(atHome(HomeCall::hasFindAppend));
+      List<Network.Call> refills = cluster.network.record(atHome(HomeCall::hasTruncate));
+      Runnable refill = cluster.network.drop(atHome(HomeCall::hasTruncate));
+      if (idIsLost) {
+        append.ahead.kill();
+        cluster.startAgain(append.ahead);
+      }
+      append.awaitFailOver();
+      cluster.await(() -> !refills.isEmpty(), () -> "the backup is not adopted");
+
+      append.ahead.kill();
+      refill.run();
+      ask.run();
+
+      assertThat(cluster.join(append.acknowledged)).isEqualTo(!idIsLost);
+      assertThat(append.readFile()).containsExactly(1, 2);
+    }
+  }
+
+  @Test
+  void aNewHomeAcknowledgesAnInheritedAppendOnlyWhenItsBackupHasIt() {
+    try (HalfReplicatedAppend append = new HalfReplicatedAppend()) {
+      Runnable adopt = cluster.network.drop(atHome(HomeCall::hasAdoptCopy));
+      List<Network.Call> questions =
+          cluster.network.record(
+              atHome(HomeCall::hasFindAppend).and(call -> call.to().equals(append.ahead.name)));
+      append.awaitFailOver();
+      cluster.await(() -> !questions.isEmpty(), () -> "the new home is not asked");
+      cluster.pass(Duration.ofMillis(500));
+
+      append.ahead.kill();
+      adopt.run();
+
+      assertThat(cluster.join(append.acknowledged)).isTrue();
+      assertThat(append.readFile()).containsExactly(1, 2);
+    }
+  }
+
+  private static Predicate<Network.Call> atHome(Predicate<HomeCall> which) {
+    return call -> which.test(call.request().getHome());
+  }
+
+  private static boolean promotes(Network.Call call, NodeHost host) {
+    return call.request().getOperation().getChangeLayout().getLayout().getPartsList().stream()
+        .anyMatch(part -> part.getPrimary() == host.id().value());
+  }
+
+  /** The home is killed when the second record of a file has reached one of two backups. */
+  private final class HalfReplicatedAppend implements AutoCloseable {
+    final NodeHost ahead;
+
+    /** False after EIO. */
+    final CompletableFuture<Boolean> acknowledged;
+
+    private final InodeId file;
+    private final Program writer;
+    private final OpenFile open;
+    private final Runnable allowOtherBackup;
+
+    HalfReplicatedAppend() {
+      NodeHost.Node home = start(3).get(0);
+      file = makeFile(home, directory(home, "replicas", "3"));
+      writer = new Program(start(1).get(0));
+      open = open(writer.node, file);
+      writer.write(open, 0, 8, 1, true);
+      cluster.pass(Duration.ofSeconds(5)); // all nodes are older than the append, by any clock
+      List<NodeId> backups = cluster.consensus.layoutOf(file).part(0).inSync();
+      ahead = cluster.host(backups.get(0));
+      NodeHost behind = cluster.host(backups.get(1));
+      List<Network.Call> sent = cluster.network.record(atHome(HomeCall::hasAppendAt));
+      Runnable deliver =
+          cluster.network.drop(
+              atHome(HomeCall::hasAppendAt).and(call -> call.to().equals(behind.name)));
+      acknowledged = cluster.inBackground(this::append);
+      cluster.await(() -> sent.size() > 1, () -> "the backups are not called");
+      cluster.nodes.get(0).kill();
+      deliver.run();
+      allowOtherBackup = cluster.network.hold(call -> promotes(call, behind));
+    }
+
+    private boolean append() {
+      try {
+        writer.write(open, 0, 8, 2, true);
+        return true;
+      } catch (FsException e) {
+        assertThat(e.errno()).isEqualTo(Errno.EIO);
+        return false;
+      }
+    }
+
+    void awaitFailOver() {
+      cluster.await(
+          () -> cluster.consensus.layoutOf(file).home().equals(ahead.id()),
+          () -> "the file does not fail over");
+      allowOtherBackup.run();
+    }
+
+    long[] readFile() {
+      return writer.read(open, 0, 32);
+    }
+
+    @Override
+    public void close() {
+      open.close();
+    }
+  }
+}
