@@ -286,6 +286,8 @@ final class OpenRegion {
       if (untouched) {
         return null;
       }
+      // The region may be made while a failed attempt waits for other hosts.
+      boolean lastAttempt = environment.nanos() - deadline > 0;
       try {
         if (region == null) {
           attachExisting();
@@ -300,7 +302,7 @@ final class OpenRegion {
           }
           return region;
         }
-        if (environment.nanos() - deadline > 0) {
+        if (lastAttempt) {
           throw e;
         }
         awaitAttached();

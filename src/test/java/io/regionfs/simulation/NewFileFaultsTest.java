@@ -41,6 +41,38 @@ class NewFileFaultsTest extends WorstMoments {
   }
 
   @Test
+  void aSlowSecondWriterFindsARegionThatWasMadeAfterItsFirstAttempt() {
+    NodeHost.Node home = start(2).get(0);
+    InodeId file = makeFile(home, directory(home, "stripe", "2x64K"));
+    Program first = new Program(start(1).get(0));
+    Program second = new Program(start(1).get(0));
+    Runnable make =
+        cluster.network.hold(call -> call.request().getHome().getAttach().getMayBeNew());
+    Runnable ask = cluster.network.hold(call -> call.request().getHome().getMaybeUnwritten());
+    List<Long> written = new ArrayList<>();
+    for (Program writer : List.of(first, second)) {
+      long number = writer.equals(first) ? 1 : 2;
+      writer
+          .node
+          .process()
+          .execute(
+              () -> {
+                try (OpenFile open = open(writer.node, file)) {
+                  writer.write(open, 0, 8, number, true);
+                  written.add(number);
+                }
+              });
+      cluster.pass(Duration.ofMillis(300));
+    }
+
+    make.run();
+    cluster.pass(Duration.ofMillis(2500));
+    ask.run();
+
+    cluster.eventually(() -> assertThat(written).containsExactly(1L, 2L));
+  }
+
+  @Test
   void checkNamesAFileWhoseMakerLostPowerBeforeItHadACopy() {
     cluster.addAll(2, AMPLE_BYTES, "dirsync");
     NodeHost maker = cluster.nodes.get(0);
