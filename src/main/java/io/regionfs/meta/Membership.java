@@ -1,6 +1,5 @@
 package io.regionfs.meta;
 
-
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;

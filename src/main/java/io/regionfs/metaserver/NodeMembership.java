@@ -1,6 +1,5 @@
 package io.regionfs.metaserver;
 
-
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.FixedReplies;

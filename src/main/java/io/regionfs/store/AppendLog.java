@@ -76,7 +76,9 @@ public final class AppendLog {
 
   private boolean wouldKnow(LentRegion region, AppendQuery query) {
     long age = query.ageNanos();
-    if (records == null ? query.inherited() : !records.reachBack(age)) {
+    // What was appended before the region came here has come with it.
+    long here = query.elsewhere() ? Math.min(age, region.ageNanos()) : age;
+    if (records == null ? query.inherited() : !records.reachBack(here)) {
       return false;
     }
     // A former home of an older release has passed on nothing, and nobody has noticed that.

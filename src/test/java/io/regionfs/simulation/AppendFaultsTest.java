@@ -155,4 +155,22 @@ class AppendFaultsTest extends WorstMoments {
       open.close();
     }
   }
+
+  @Test
+  void aWaitingAppendFollowsAMoveToAHostThatHasJustStarted() throws InterruptedException {
+    List<NodeHost.Node> nodes = start(2);
+    InodeId file = makeFile(nodes.get(0), InodeId.ROOT);
+    Program writer = new Program(nodes.get(1));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      Runnable deliver = cluster.network.drop(call -> call.request().getHome().hasAppend());
+      var appending = cluster.runInBackground(() -> writer.write(open, 0, 8, 2, true));
+      cluster.pass(Duration.ofSeconds(1));
+      NodeHost fresh = cluster.add(AMPLE_BYTES, "dirsync");
+      var unused = cluster.operator().move(file, cluster.nodes.get(0).id(), fresh.name);
+      deliver.run();
+      cluster.join(appending);
+      assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
+    }
+  }
 }
