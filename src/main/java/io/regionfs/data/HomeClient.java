@@ -53,7 +53,7 @@ final class HomeClient {
       throws RpcException, InterruptedException {
     Request request = begin(call);
     try {
-      return granted(link.call(request, deadline));
+      return granted(send(link, request, deadline));
     } finally {
       end(request.getSequence());
     }
@@ -126,7 +126,7 @@ final class HomeClient {
       request = numbered;
       Reply reply;
       try {
-        reply = link.call(unanswered ? withAge(numbered) : numbered, deadline);
+        reply = send(link, unanswered ? withAge(numbered) : numbered, deadline);
       } catch (RpcException e) {
         unanswered |= e.outcome() == RpcException.Outcome.UNKNOWN;
         throw e;
@@ -151,6 +151,19 @@ final class HomeClient {
         request = null;
       }
     }
+  }
+
+  /**
+   * A call gets more than the usual time only while its connection is open. Only the heartbeats of
+   * that connection tell a host that has much to do from one that is gone.
+   */
+  private Reply send(HomeConnection link, Request request, Duration deadline)
+      throws RpcException, InterruptedException {
+    long usualEnd = homes.environment().nanos() + homes.options().attempt().toNanos();
+    return link.call(
+        request,
+        deadline,
+        () -> homes.environment().nanos() - usualEnd >= 0 && !link.connection().isOpen());
   }
 
   static HomeReply granted(Reply reply) {

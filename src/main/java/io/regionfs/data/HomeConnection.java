@@ -7,6 +7,7 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.Connection;
 import java.time.Duration;
+import java.util.function.BooleanSupplier;
 
 /**
  * A connection to a home, with a client to call it. When the connection is closed, all slots and
@@ -19,12 +20,13 @@ record HomeConnection(Connection connection, RpcClient client, boolean knowsLayo
    * Calls the home. If the thread is interrupted while a change is under way, the connection is
    * given up, as in a transfer: the change must not arrive after later ones.
    */
-  Reply call(Request request, Duration deadline) throws RpcException, InterruptedException {
+  Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
+      throws RpcException, InterruptedException {
     if (Thread.interrupted()) {
       throw new InterruptedException("interrupted before the request was sent");
     }
     try {
-      return client.call(request, deadline);
+      return client.call(request, deadline, abandoned);
     } catch (InterruptedException e) {
       if (!isHarmlessWhenLate(request.getHome())) {
         connection.abandon();

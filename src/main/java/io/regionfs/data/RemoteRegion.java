@@ -37,6 +37,8 @@ import org.jspecify.annotations.Nullable;
  * one-sided. It calls the home for everything that changes how much memory the region holds.
  */
 final class RemoteRegion implements Region {
+  /** Up to this length, a hole adds too little to a deadline to be worth a look at the slot. */
+  private static final long SHORT_HOLE_BYTES = 64 << 20;
 
   private final CallTarget target;
   private final NodeId home;
@@ -521,10 +523,15 @@ final class RemoteRegion implements Region {
         HomeCall.newBuilder()
             .setAllocate(
                 Allocate.newBuilder().setMode(modeOf(mode)).setOffset(offset).setLength(bytes)),
-        bytes);
+        mode == FallocateMode.PUNCH_HOLE ? mostFreedBy(bytes) : bytes);
     if (mode == FallocateMode.PUNCH_HOLE) {
       forget(offset, offset + bytes);
     }
+  }
+
+  /** A hole may span terabytes, but the home needs time only for the memory that it frees. */
+  private long mostFreedBy(long holeBytes) {
+    return holeBytes <= SHORT_HOLE_BYTES ? holeBytes : Math.min(holeBytes, stat().allocatedBytes());
   }
 
   private static AllocateMode modeOf(FallocateMode mode) {

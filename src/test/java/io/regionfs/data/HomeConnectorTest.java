@@ -150,7 +150,8 @@ class HomeConnectorTest {
     HomeConnection later = connector(2, 2).link();
     HomeConnection second = connector(2, 2).link();
     assertThat(memory.connections()).isEqualTo(3);
-    assertThatThrownBy(() -> earlier.call(CHANGE, LONG)).isInstanceOf(RpcException.class);
+    assertThatThrownBy(() -> earlier.call(CHANGE, LONG, () -> false))
+        .isInstanceOf(RpcException.class);
     assertThat(received).isEmpty();
     assertThat(new HomeConnection[] {neighbour, later, second})
         .allMatch(link -> memory.honours(link.connection().ticket()));
@@ -160,7 +161,7 @@ class HomeConnectorTest {
   void aChangeThatWasGivenUpDoesNotBeginAfterTheNextConnection() throws Exception {
     HomeConnector connector = connector(2, 1);
     HomeConnection link = connector.link();
-    FutureTask<Reply> call = new FutureTask<>(() -> link.call(CHANGE, LONG));
+    FutureTask<Reply> call = new FutureTask<>(() -> link.call(CHANGE, LONG, () -> false));
     Thread caller = new Thread(call);
     caller.start();
     RpcResponder waiting = received.take();
