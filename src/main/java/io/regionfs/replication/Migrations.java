@@ -102,12 +102,8 @@ public final class Migrations implements AutoCloseable {
     if (!steps.isPrimaryIn(file.layout())) {
       throw new NotPrimaryException(inode, file.layout().version());
     }
-    ReplicaSet part = steps.ownPart(file.layout());
-    boolean neverWritten = file.size() == 0 && !file.atHome() && part.inSync().isEmpty();
-    return replicator.forMove(
-        inode,
-        neverWritten ? memory.findOrMake(inode, file.layout().version()) : memory.find(inode),
-        part.wanted());
+    replicator.makeIfUnwritten(file);
+    return replicator.forMove(inode, memory.find(inode), steps.ownPart(file.layout()).wanted());
   }
 
   /** Makes a backup the primary, between two changes. Returns the final size and times. */

@@ -169,6 +169,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
    */
   @Override
   public void keep(InodeId inode, int number) {
+    if (!memory.hasBytesOf(inode)) {
+      makeIfUnwritten(hosts.homes().attributes(inode));
+    }
     keepLater(inode, number);
     if (number <= 1 || isSmall(inode)) {
       try {
@@ -182,7 +185,25 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     }
   }
 
-  /** As {@link #keep}, but returns at once. */
+  /** Makes the region of this host's part, unless it exists or is lost. */
+  void makeIfUnwritten(Attributes file) {
+    if (isUnwritten(file)) {
+      var unused = memory.findOrMake(file.inode(), file.layout().version());
+    }
+  }
+
+  /**
+   * Whether this host is the primary of a part that has no bytes to lose. The file's first writer
+   * may be slow, or may have reached only some of the hosts.
+   */
+  private boolean isUnwritten(Attributes file) {
+    return file.size() == 0
+        && hosts.steps().isPrimaryIn(file.layout())
+        && hosts.steps().ownPart(file.layout()).inSync().isEmpty()
+        && (!file.atHome() || memory.wasNeverWritten(file.inode()));
+  }
+
+  /** As {@link #keep} for a region that exists, but returns at once. */
   void keepLater(InodeId inode, int number) {
     memory.find(inode).role().wantBackups(number > 1);
     synchronized (this) {
@@ -445,6 +466,9 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   /** Compares a part of a region of this host with its backups. */
   public CopiesChecked compare(InodeId inode, long from) {
+    if (!memory.hasBytesOf(inode) && isUnwritten(hosts.homes().attributes(inode))) {
+      return CopiesChecked.getDefaultInstance();
+    }
     LentRegion region = memory.find(inode);
     PrimaryReplica primary = PrimaryReplica.of(region);
     if (primary == null) {
