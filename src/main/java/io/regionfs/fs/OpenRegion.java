@@ -18,6 +18,7 @@ import java.time.Instant;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -277,6 +278,7 @@ final class OpenRegion {
    * @param write whether this node has a write session
    */
   @Nullable Region attach(long deadline, boolean write) {
+    boolean mayBeWritten = false;
     while (region == null) {
       requireUsable();
       makeIfFirst();
@@ -287,7 +289,7 @@ final class OpenRegion {
         return null;
       }
       // The region may be made while a failed attempt waits for other hosts.
-      boolean lastAttempt = environment.nanos() - deadline > 0;
+      boolean lastAttempt = mayBeWritten && environment.nanos() - deadline > 0;
       try {
         if (region == null) {
           attachExisting();
@@ -305,24 +307,38 @@ final class OpenRegion {
         if (lastAttempt) {
           throw e;
         }
+        mayBeWritten = true;
         awaitAttached();
       }
     }
     return region;
   }
 
+  /** Asks the current home. A former one has no region, whatever the file holds. */
   private boolean isStillEmpty() {
-    Layout asked = layout;
+    while (true) {
+      Layout asked = layout;
+      boolean empty = ask(() -> regions.isEmpty(id, asked.home()), false);
+      Layout now = ask(() -> metadata.attributes(id).layout(), Layout.NONE);
+      if (now.equals(Layout.NONE)) {
+        return false;
+      }
+      layout = now;
+      if (now.version() == asked.version()) {
+        return empty;
+      }
+    }
+  }
+
+  private <T> T ask(Supplier<T> question, T ifRefused) {
     try {
-      boolean empty = regions.isEmpty(id, asked.home());
-      layout = metadata.attributes(id).layout(); // a former home has no region either
-      return empty && layout.version() == asked.version();
+      return question.get();
     } catch (FsException e) {
       if (e.errno() == Errno.EINTR || e.errno() == Errno.ETIMEDOUT) {
         throw e;
       }
       LOG.debug("inode {} may have lost its region: {}", id, e.getMessage());
-      return false;
+      return ifRefused;
     }
   }
 

@@ -9,6 +9,8 @@ import io.regionfs.model.Layout;
 import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The first writer of a striped file has made the first part, and does not reach the second. */
 class UnwrittenPartsTest extends WorstMoments {
@@ -86,6 +88,36 @@ class UnwrittenPartsTest extends WorstMoments {
       assertThatThrownBy(() -> new Program(other.node()).read(open, STRIPE_BYTES, 8))
           .hasMessageContaining("is lost");
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aSlowReaderFollowsTheFirstPart(boolean movesTwice) throws InterruptedException {
+    Program reader = new Program(cluster.add(AMPLE_BYTES, "dirsync").node());
+    try (OpenFile open = reader.node.files().open(file, Program.O_RDONLY, Program.CALLER)) {
+      Runnable askFormerHome = holdQuestionsTo(home);
+      Runnable askNextHome = holdQuestionsTo(other);
+      var reading = cluster.inBackground(() -> reader.read(open, STRIPE_BYTES, 8));
+      cluster.pass(Duration.ofMillis(2500));
+      var unused = cluster.operator().move(file, home.id(), other.name);
+      askFormerHome.run();
+      cluster.pass(Duration.ofSeconds(1));
+      if (movesTwice) {
+        unused = cluster.operator().move(file, other.id(), home.name);
+      } else {
+        finishWrite.run();
+      }
+      askNextHome.run();
+
+      assertThat(cluster.join(reading)).hasSize(movesTwice ? 0 : 1);
+    }
+    assertThatTheWriteArrives();
+  }
+
+  /** Holds the calls that ask whether the file is still empty. */
+  private Runnable holdQuestionsTo(NodeHost host) {
+    return cluster.network.hold(
+        call -> call.to().equals(host.name) && call.request().getHome().getMaybeUnwritten());
   }
 
   private Layout layout() {
