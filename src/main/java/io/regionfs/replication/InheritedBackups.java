@@ -8,10 +8,12 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.EarlierAppends;
 import io.regionfs.proto.KnownAppend;
 import io.regionfs.store.LentRegion;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Queue;
@@ -85,7 +87,7 @@ final class InheritedBackups {
       if (equal) {
         backup.complete(size);
       }
-      usable = equal || catchUp(backup, adopted.state().getSize());
+      usable = equal || catchUp(backup, adopted.state());
     } finally {
       if (usable) {
         primary.backups().add(backup);
@@ -96,14 +98,15 @@ final class InheritedBackups {
   }
 
   /** Gives a backup what it is known to lack. All other bytes follow in the background. */
-  private boolean catchUp(Backup backup, long itsSize) {
+  private boolean catchUp(Backup backup, CopyAdopted state) {
+    long itsSize = state.getSize();
     long size = region.slot().size();
     if (size - itsSize > MOST_LACKING_BYTES) {
       return false;
     }
     long range = region.slot().writtenRange();
     if (itsSize < size) {
-      sendTail(backup, itsSize, size);
+      sendTail(backup, state, size);
     }
     primary.resync().send(backup.region(), Slot.writtenFrom(range), Slot.writtenTo(range));
     return true;
@@ -113,7 +116,8 @@ final class InheritedBackups {
    * The backup may replace this host after any step. So it gets the bytes of an append together
    * with the id. If this host has lost ids, the backup learns that before it gets any bytes.
    */
-  private void sendTail(Backup backup, long from, long to) {
+  private void sendTail(Backup backup, CopyAdopted state, long to) {
+    long from = state.getSize();
     EarlierAppends earlier = hosts.earlierAppends(region);
     if (earlier.getCompleteNanos() != 0) {
       List<KnownAppend> below =
@@ -121,8 +125,11 @@ final class InheritedBackups {
       hosts.passOnAppends(
           inode, earlier.toBuilder().clearAppends().addAllAppends(below).build(), backup);
     }
+    // A backup would ignore the bytes of an append that it knows and has truncated.
+    List<KnownAppend> unknown = new ArrayList<>(earlier.getAppendsList());
+    unknown.removeAll(state.getAppendsList());
     long sent = from;
-    for (LackingAppend append : appendsBetween(earlier.getAppendsList(), from, to)) {
+    for (LackingAppend append : appendsBetween(unknown, from, to)) {
       primary.resync().send(backup.region(), sent, append.offset());
       send(backup.region(), append);
       sent = append.offset() + append.length();

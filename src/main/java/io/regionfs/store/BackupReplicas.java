@@ -176,11 +176,12 @@ public final class BackupReplicas {
         renumber(inode, region.slot().copyNumber(), number);
         copies.put(inode, new Held(region, home));
         if (region.slot().size() > size) {
+          appends.forgetBetween(size, region.slot().size());
           region.shape().truncate(size);
         }
       }
       long kept = region.slot().size();
-      return CopyAdopted.newBuilder().setSize(kept).addAllAppends(appends.keepBelow(kept)).build();
+      return CopyAdopted.newBuilder().setSize(kept).addAllAppends(appends.list()).build();
     } finally {
       appends.changing().unlock();
     }

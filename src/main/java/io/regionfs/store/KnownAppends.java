@@ -67,11 +67,21 @@ public final class KnownAppends {
     }
   }
 
-  /** Forgets those that a file of this size does not have, and returns the others. */
-  public synchronized List<KnownAppend> keepBelow(long size) {
-    if (lanes != null) {
-      lanes.values().removeIf(made -> made.offset() >= size);
+  /**
+   * Forgets the appends in a range that a new home does not have. Either that home never got them,
+   * or it has got a later truncation. So their outcome is unknown here.
+   */
+  synchronized void forgetBetween(long from, long to) {
+    for (Made made : all()) {
+      if (lanes != null && made.offset() >= from && made.offset() < to) {
+        lanes.remove(AppendIds.laneOf(made.id()));
+        missUntil(made.nanos());
+      }
     }
+  }
+
+  /** The oldest first. Includes those that a truncation has cut off. */
+  List<KnownAppend> list() {
     return all().stream().map(KnownAppends::message).toList();
   }
 
@@ -142,7 +152,7 @@ public final class KnownAppends {
 
   private synchronized EarlierAppends message() {
     return EarlierAppends.newBuilder()
-        .addAllAppends(all().stream().map(KnownAppends::message).toList())
+        .addAllAppends(list())
         .setCompleteNanos(
             completeSince == null ? 0 : Math.max(1, environment.nanos() - completeSince))
         .build();

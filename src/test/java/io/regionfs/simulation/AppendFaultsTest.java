@@ -2,6 +2,7 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.Region;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -14,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A file gets another home during an append. */
@@ -87,6 +89,83 @@ class AppendFaultsTest extends WorstMoments {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"true, true", "true, false", "false, true"})
+  void anAppendThatWasTruncatedIsNotRepeatedAfterTwoFailOvers(
+      boolean cutAtSecond, boolean cutAtThird) {
+    NodeHost.Node home = start(3).get(0);
+    InodeId file = makeFile(home, directory(home, "replicas", "3"));
+    Program writer = new Program(start(1).get(0));
+    NodeHost first = cluster.nodes.get(0);
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      cluster.pass(Duration.ofSeconds(5)); // all nodes are older than the append, by any clock
+      List<NodeId> backups = cluster.consensus.layoutOf(file).part(0).inSync();
+      NodeHost second = cluster.host(backups.get(cutAtSecond ? 0 : 1));
+      NodeHost third = cluster.host(backups.get(cutAtSecond ? 1 : 0));
+      Runnable answer = loseAnswers(atHome(call -> call.hasAppend() && call.getCopy() == 0));
+      List<Network.Call> replicated = cluster.network.record(atHome(HomeCall::hasAppendAt));
+      var acknowledged = cluster.inBackground(() -> appendSecond(writer, open));
+      cluster.pass(Duration.ofMillis(100));
+      assertThat(replicated).hasSize(2);
+      Runnable ask = cluster.network.drop(atHome(HomeCall::hasFindAppend));
+      Runnable deliver =
+          cluster.network.drop(
+              atHome(HomeCall::hasTruncate)
+                  .and(call -> call.to().equals(second.name) ? !cutAtSecond : !cutAtThird));
+      first.process().execute(() -> truncate(home, file, 8));
+      cluster.pass(Duration.ofMillis(100));
+
+      first.kill();
+      deliver.run();
+      answer.run();
+      Runnable allowThird = cluster.network.hold(call -> promotes(call, third));
+      List<Network.Call> refills = cluster.network.record(atHome(HomeCall::hasTruncate));
+      Runnable refill = cluster.network.drop(atHome(HomeCall::hasTruncate));
+      awaitHome(file, second);
+      allowThird.run();
+      cluster.await(() -> !refills.isEmpty(), () -> "the backup is not adopted");
+      second.kill();
+      refill.run();
+      ask.run();
+
+      boolean succeeded = cluster.join(acknowledged);
+      assertThat(writer.read(open, 0, 32))
+          .isEqualTo(cutAtSecond ? new long[] {1} : new long[] {1, 2});
+      assertThat(succeeded).isEqualTo(cutAtThird);
+    }
+  }
+
+  private Runnable loseAnswers(Predicate<Network.Call> which) {
+    return cluster.network.intercept(
+        (call, responder, next) ->
+            next.handle(call.request(), which.test(call) ? reply -> {} : responder));
+  }
+
+  private void truncate(NodeHost.Node node, InodeId file, long size) {
+    try (Region region =
+        node.core().home().regions().open(file, cluster.consensus.layoutOf(file), false)) {
+      region.truncate(size);
+    }
+  }
+
+  private void awaitHome(InodeId file, NodeHost host) {
+    cluster.await(
+        () -> cluster.consensus.layoutOf(file).home().equals(host.id()),
+        () -> "the file does not fail over");
+  }
+
+  /** False after EIO. */
+  private static boolean appendSecond(Program writer, OpenFile open) {
+    try {
+      writer.write(open, 0, 8, 2, true);
+      return true;
+    } catch (FsException e) {
+      assertThat(e.errno()).isEqualTo(Errno.EIO);
+      return false;
+    }
+  }
+
   private static Predicate<Network.Call> atHome(Predicate<HomeCall> which) {
     return call -> which.test(call.request().getHome());
   }
@@ -122,27 +201,15 @@ class AppendFaultsTest extends WorstMoments {
       Runnable deliver =
           cluster.network.drop(
               atHome(HomeCall::hasAppendAt).and(call -> call.to().equals(behind.name)));
-      acknowledged = cluster.inBackground(this::append);
+      acknowledged = cluster.inBackground(() -> appendSecond(writer, open));
       cluster.await(() -> sent.size() > 1, () -> "the backups are not called");
       cluster.nodes.get(0).kill();
       deliver.run();
       allowOtherBackup = cluster.network.hold(call -> promotes(call, behind));
     }
 
-    private boolean append() {
-      try {
-        writer.write(open, 0, 8, 2, true);
-        return true;
-      } catch (FsException e) {
-        assertThat(e.errno()).isEqualTo(Errno.EIO);
-        return false;
-      }
-    }
-
     void awaitFailOver() {
-      cluster.await(
-          () -> cluster.consensus.layoutOf(file).home().equals(ahead.id()),
-          () -> "the file does not fail over");
+      awaitHome(file, ahead);
       allowOtherBackup.run();
     }
 
