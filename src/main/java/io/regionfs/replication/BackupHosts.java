@@ -21,9 +21,11 @@ import io.regionfs.store.LentRegion;
 import io.regionfs.store.MemoryBytes;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -40,6 +42,7 @@ final class BackupHosts implements AutoCloseable {
   private final BackgroundWork drops;
   private final Runnable onIncomplete;
   private final Runnable onUnchecked;
+  private final Runnable onChanging;
   private volatile boolean closed;
 
   /** Regions that may have fewer backups than they should. */
@@ -47,6 +50,9 @@ final class BackupHosts implements AutoCloseable {
 
   /** Regions that have changed, or whose hosts have, since their last {@link Resync#check}. */
   private final Set<InodeId> unchecked = ConcurrentHashMap.newKeySet();
+
+  /** Regions in which a program's change is running. At most one for each thread. */
+  private final Collection<PrimaryReplica> changing = new ConcurrentLinkedQueue<>();
 
   private final Set<NodeId> used = ConcurrentHashMap.newKeySet();
 
@@ -58,11 +64,13 @@ final class BackupHosts implements AutoCloseable {
       RemoteRegions others,
       FileHomes homes,
       Runnable onIncomplete,
-      Runnable onUnchecked) {
+      Runnable onUnchecked,
+      Runnable onChanging) {
     this.environment = memory.environment();
     this.drops = new BackgroundWork(environment, "copy-drop", 1);
     this.onIncomplete = onIncomplete;
     this.onUnchecked = onUnchecked;
+    this.onChanging = onChanging;
     this.appends = memory::appends;
     this.others = others;
     this.homes = homes;
@@ -226,6 +234,15 @@ final class BackupHosts implements AutoCloseable {
 
   Set<InodeId> unchecked() {
     return unchecked;
+  }
+
+  void markChanging(PrimaryReplica primary) {
+    changing.add(primary);
+    onChanging.run();
+  }
+
+  Collection<PrimaryReplica> changing() {
+    return changing;
   }
 
   /** Lends a buffer of {@link #BUFFER_BYTES}. */

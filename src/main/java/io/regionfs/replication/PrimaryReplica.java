@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.Lock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -43,6 +44,7 @@ import org.slf4j.LoggerFactory;
  * (new)     serving   the region should have backups or is about to move, and this node has a lease
  * (new)     in doubt  the region is of a former primary or process
  * serving   in doubt  this node's lease has run out; calls get EAGAIN, and exposures end
+ * serving   in doubt  a change outlives its caller's connection or lease; until that change ends
  * in doubt  serving   the lease is valid: it is the same one, or the layout still names this host
  * in doubt  ended     the layout names another primary; the region is freed
  * serving   ended     no backup is wanted any more, the region has moved, or the file is gone
@@ -89,6 +91,9 @@ public final class PrimaryReplica implements ChangeOrder {
 
   /** As {@link FileHomes#lease}, when this host was known to be the primary. */
   private volatile long lease;
+
+  /** Null unless a program's change is running. */
+  private volatile @Nullable BooleanSupplier callerIsGone;
 
   private volatile int wanted;
 
@@ -224,13 +229,14 @@ public final class PrimaryReplica implements ChangeOrder {
   @Override
   public void requireHome() {
     if (!isHome()) {
-      throw new FsException(Errno.EAGAIN, "another host may be the home of region " + inode);
+      throw new FsException(
+          Errno.EAGAIN, "region " + inode + " may have another home, or an unfinished change");
     }
   }
 
   @Override
   public boolean isHome() {
-    return hosts.homes().lease() == lease;
+    return hosts.homes().lease() == lease && !hasOrphanedChange();
   }
 
   /**
@@ -259,7 +265,7 @@ public final class PrimaryReplica implements ChangeOrder {
       }
       lease = now;
     }
-    region.role().setInDoubt(false);
+    region.role().setInDoubt(hasOrphanedChange());
     return true;
   }
 
@@ -267,6 +273,16 @@ public final class PrimaryReplica implements ChangeOrder {
   void doubtPrimary() {
     region.role().setInDoubt(true);
     region.withdraw();
+  }
+
+  /** Makes no call. */
+  void endDoubtIfHome() {
+    if (isInUse() && isHome()) {
+      region.role().setInDoubt(false);
+      if (!isHome()) { // another thread may have just put the region in doubt
+        doubtPrimary();
+      }
+    }
   }
 
   /** A file that was salvaged from a refused journal has lost its backups from its layout. */
@@ -433,6 +449,42 @@ public final class PrimaryReplica implements ChangeOrder {
 
   // ---- changes
 
+  /**
+   * Carries out a program's change. It cannot be dropped once a backup may have it, and may wait
+   * for backups until its caller's locks have passed on. Their next holder must not read before it
+   * ends.
+   */
+  private <T> T change(Supplier<T> steps) {
+    return inOrder(
+        () -> {
+          BooleanSupplier fenced = CallerFence.current();
+          long begunUnder = lease;
+          callerIsGone = fenced != null ? fenced : () -> lease != begunUnder;
+          hosts.markChanging(this);
+          try {
+            return steps.get();
+          } finally {
+            callerIsGone = null;
+            hosts.changing().remove(this);
+          }
+        });
+  }
+
+  private void change(Runnable steps) {
+    Boolean unused =
+        change(
+            () -> {
+              steps.run();
+              return true;
+            });
+  }
+
+  /** Whether a change is running whose caller may have lost its locks. */
+  boolean hasOrphanedChange() {
+    BooleanSupplier gone = callerIsGone;
+    return gone != null && gone.getAsBoolean();
+  }
+
   /** As {@link #reserve(long, long, Consumer)}, for a write. */
   private void reserve(long offset, long length) {
     int known = (int) Math.min(length, Integer.MAX_VALUE);
@@ -496,7 +548,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   @Override
   public void write(long offset, long length, MemoryBytes.Source source) {
-    inOrder(
+    change(
         () -> {
           reserve(offset, length);
           writeBackups(offset, length, source);
@@ -506,7 +558,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   @Override
   public long append(long length, MemoryBytes.Source source, long id) {
-    return inOrder(
+    return change(
         () -> {
           Long done = region.changes().appends().find(id);
           if (done != null) {
@@ -544,7 +596,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   @Override
   public void overwrite(long offset, PageRuns runs, long address) {
-    inOrder(
+    change(
         () -> {
           int first = runs.first();
           if (runs.last() - first > PIECE_BYTES) {
@@ -566,7 +618,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   @Override
   public void truncate(long size) {
-    inOrder(
+    change(
         () -> {
           atBackups(backup -> backup.truncate(size));
           region.shape().truncate(size);
@@ -575,7 +627,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   @Override
   public void allocate(FallocateMode mode, long offset, long length) {
-    inOrder(
+    change(
         () -> {
           if (mode != FallocateMode.PUNCH_HOLE) {
             reserve(
@@ -590,7 +642,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   @Override
   public void setModified(Instant mtime) {
-    inOrder(
+    change(
         () -> {
           atBackups(backup -> backup.setModified(mtime));
           region.lentSlot().setModified(mtime);
@@ -599,7 +651,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   @Override
   public void extend(long size) {
-    inOrder(
+    change(
         () -> {
           atBackups(backup -> backup.extend(size));
           region.shape().extend(size);
@@ -608,7 +660,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   @Override
   public long extend(Extension extension, long address) {
-    return inOrder(
+    return change(
         () -> {
           PageRuns runs = extension.runs();
           if (region.changes().appends().find(extension.id()) == null) {

@@ -19,6 +19,7 @@ import io.regionfs.store.LentRegion;
 import io.regionfs.store.Role;
 import io.regionfs.threads.DeferredTask;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -70,6 +71,12 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   /** Apart from the watcher, which may be waiting for the service just when the lease runs out. */
   private final DeferredTask leaseGuard;
 
+  /** Runs while a region is changing. The watcher may be waiting for that change. */
+  private final DeferredTask changeGuard;
+
+  /** The regions that the last run of {@link #changeGuard} has put in doubt. Only it uses them. */
+  private final List<PrimaryReplica> orphaned = new ArrayList<>();
+
   /** Runs while a region is {@linkplain BackupHosts#markIncomplete incomplete}. */
   private final DeferredTask filler;
 
@@ -99,12 +106,19 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     this.work = new BackgroundWork(memory.environment(), "copy-repair", Integer.MAX_VALUE);
     this.watcher = new DeferredTask(memory.environment(), "copies", this::lookAfterAll);
     this.leaseGuard = new DeferredTask(memory.environment(), "copy-lease", this::guardLease);
+    this.changeGuard = new DeferredTask(memory.environment(), "copy-change", this::guardChanges);
     this.filler = new DeferredTask(memory.environment(), "copy-fill", this::completeAll);
     this.beginning = new InodeLocks(memory.environment());
     this.incoming = new IncomingReplicas(memory, this, homes, journals);
     this.memory = memory;
     this.hosts =
-        new BackupHosts(memory, others, homes, () -> filler.runWithin(PERIOD), this::watch);
+        new BackupHosts(
+            memory,
+            others,
+            homes,
+            () -> filler.runWithin(PERIOD),
+            this::watch,
+            () -> changeGuard.runWithin(PERIOD));
     this.failover = new Failover(memory, this, hosts, work);
     this.migrations = new Migrations(memory, this, homes);
     this.inventory = new Inventory(memory, this, hosts);
@@ -509,11 +523,27 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     for (InodeId inode : wanted.keySet()) {
       PrimaryReplica primary = primaryOf(inode);
       if (primary != null && hosts.homes().lease() < 0) {
-        logged(primary::doubtPrimary);
-        anyInDoubt.set(true);
-        watch();
+        doubt(primary);
       }
     }
+  }
+
+  private void guardChanges() {
+    orphaned.forEach(primary -> logged(primary::endDoubtIfHome));
+    orphaned.clear();
+    for (PrimaryReplica primary : hosts.changing()) {
+      changeGuard.runWithin(PERIOD);
+      if (primary.hasOrphanedChange()) {
+        orphaned.add(primary);
+        doubt(primary);
+      }
+    }
+  }
+
+  private void doubt(PrimaryReplica primary) {
+    logged(primary::doubtPrimary);
+    anyInDoubt.set(true);
+    watch();
   }
 
   private void lookAfterAll() {
@@ -610,6 +640,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     work.close();
     watcher.close();
     leaseGuard.close();
+    changeGuard.close();
     filler.close();
     failover.close();
     inventory.close();

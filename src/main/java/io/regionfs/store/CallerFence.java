@@ -26,6 +26,13 @@ public final class CallerFence {
     }
   }
 
+  /**
+   * Tells any thread whether the connection of this thread's caller has ended. Null: it has none.
+   */
+  public static @Nullable BooleanSupplier current() {
+    return FENCED.get();
+  }
+
   /** To be called after the last wait, before anything is changed. */
   public static void check() {
     AttemptGuard.check();

@@ -30,7 +30,10 @@ public interface ChangeOrder {
 
   long changeWord(ChangeWord ask);
 
-  /** Whether no other host can have become the primary. */
+  /**
+   * Whether no other host can have become the primary, and no change is running whose caller may
+   * have lost its locks.
+   */
   boolean isHome();
 
   /**

@@ -12,11 +12,15 @@ import io.regionfs.model.InodeId;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class LockFaultsTest extends WorstMoments {
+  private static final LockRequest WHOLE_FILE =
+      new LockRequest(1, true, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 1);
+
   private static void lock(OpenFile file) {
-    file.lock(new LockRequest(1, true, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 1), false);
+    file.lock(WHOLE_FILE, false);
   }
 
   /** The service has closed the file with the lease, so it would refuse a lock from the journal. */
@@ -73,6 +77,75 @@ class LockFaultsTest extends WorstMoments {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+  @SuppressWarnings("MustBeClosedChecker") // the lost host never closes
+  void aChangeThatOutlastsItsCallersLeaseDoesNotAppearUnderTheNextLock(
+      boolean killed, boolean nextIsHome) {
+    NodeHost.Node home = start(3).get(0);
+    InodeId file = makeFile(home, directory(home, "replicas", "3"));
+    NodeHost lost = cluster.add(AMPLE_BYTES, "dirsync");
+    Program next = new Program(nextIsHome ? home : start(1).get(0));
+    try (OpenFile own = open(next.node, file)) {
+      next.write(own, 0, 8, 1, true);
+      assertThat(next.read(own, 0, 8)).containsExactly(1);
+      lock(open(lost.node(), file));
+      Region far =
+          lost.node().core().home().regions().open(file, cluster.consensus.layoutOf(file), false);
+      Runnable release = holdCallsToBackups();
+      lost.process().execute(() -> far.truncate(0));
+      cluster.pass(Duration.ofMillis(100));
+      if (killed) {
+        lost.kill();
+      } else {
+        var unused = cluster.network.isolate(lost.name);
+      }
+
+      own.lock(WHOLE_FILE, true);
+
+      long[] first = next.read(own, 0, 8);
+      release.run();
+      cluster.pass(Duration.ofSeconds(3));
+      assertThat(next.read(own, 0, 8)).isEmpty();
+      assertThat(first).isEmpty();
+    }
+  }
+
+  @Test
+  void aChangeThatOutlastsTheLeaseOfItsOwnHostDoesNotAppearUnderTheNextLock() {
+    Program next = new Program(start(3).get(1));
+    NodeHost home = cluster.nodes.get(0);
+    InodeId file = makeFile(home.node(), directory(home.node(), "replicas", "3"));
+    try (OpenFile own = open(home.node(), file);
+        OpenFile other = open(next.node, file)) {
+      next.write(other, 0, 8, 1, true);
+      lock(own);
+      Runnable release = holdCallsToBackups();
+      Runnable allowFailOver =
+          cluster.network.drop(call -> call.request().getOperation().hasChangeLayout());
+      var failure =
+          cluster.inBackground(
+              () ->
+                  catchThrowableOfType(
+                      FsException.class, () -> new Program(home.node()).write(own, 0, 8, 2, true)));
+      cluster.pass(Duration.ofMillis(100));
+      cutOffFromService(home).run();
+      cluster.pass(Duration.ofSeconds(3));
+      cluster.scheduler.after(Duration.ofSeconds(3).toNanos(), allowFailOver);
+      release.run();
+
+      lock(other);
+
+      long[] first = next.read(other, 0, 16);
+      assertThat(cluster.join(failure)).hasMessageContaining("EIO");
+      assertThat(next.read(other, 0, 16)).isEqualTo(first);
+    }
+  }
+
+  private Runnable holdCallsToBackups() {
+    return cluster.network.hold(call -> call.request().getHome().getCopy() != 0);
+  }
+
   @Test
   @SuppressWarnings("MustBeClosedChecker") // the killed process never closes
   void theLockOfAKilledNodePassesOnOnlyAfterItsChangeHasEnded() {
@@ -84,7 +157,7 @@ class LockFaultsTest extends WorstMoments {
       lock(open(killed.node(), file));
       Region far =
           killed.node().core().home().regions().open(file, cluster.consensus.layoutOf(file), false);
-      Runnable release = cluster.network.hold(call -> call.request().getHome().getCopy() != 0);
+      Runnable release = holdCallsToBackups();
       killed.process().execute(() -> far.truncate(0));
       cluster.pass(Duration.ofMillis(100));
       killed.kill();
