@@ -158,10 +158,17 @@ public final class KnownAppends {
         .build();
   }
 
-  /** Takes the result of {@link #forBackup}. No append is made meanwhile. */
+  /**
+   * Takes the result of {@link #forBackup}. A primary that has lost ids may send only a part of it,
+   * so that does not make up for a loss here. No append is made meanwhile.
+   */
   public synchronized void take(EarlierAppends primarys) {
     long nanos = primarys.getCompleteNanos();
-    completeSince = nanos == 0 ? null : environment.nanos() - nanos;
+    if (nanos == 0) {
+      completeSince = null;
+    } else {
+      missUntil(environment.nanos() - nanos);
+    }
     primarys.getAppendsList().forEach(one -> add(one.getId(), one.getOffset()));
   }
 }

@@ -1,0 +1,42 @@
+package io.regionfs.store;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.proto.EarlierAppends;
+import io.regionfs.threads.ManualEnvironment;
+import java.time.Duration;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A backup has lost its ids ten seconds ago, and gets those of its primary. */
+class KnownAppendsTest {
+  private static final long SECOND = Duration.ofSeconds(1).toNanos();
+
+  private final ManualEnvironment time = new ManualEnvironment();
+  private final KnownAppends backup = KnownAppends.fromNowOn(time);
+
+  @BeforeEach
+  void passTime() {
+    time.pass(Duration.ofSeconds(10));
+  }
+
+  @Test
+  void anEarlierLossOfThePrimaryDoesNotHideTheBackups() {
+    backup.take(EarlierAppends.newBuilder().setCompleteNanos(60 * SECOND).build());
+    assertThat(backup.reachBack(10 * SECOND)).isTrue();
+    assertThat(backup.reachBack(11 * SECOND)).isFalse();
+  }
+
+  @Test
+  void aLaterLossOfThePrimaryCounts() {
+    backup.take(EarlierAppends.newBuilder().setCompleteNanos(5 * SECOND).build());
+    assertThat(backup.reachBack(5 * SECOND)).isTrue();
+    assertThat(backup.reachBack(6 * SECOND)).isFalse();
+  }
+
+  @Test
+  void aPrimaryThatHasLostNothingMakesUpForTheLoss() {
+    backup.take(EarlierAppends.getDefaultInstance());
+    assertThat(backup.reachBack(60 * SECOND)).isTrue();
+  }
+}
