@@ -42,6 +42,9 @@ public final class Consensus {
   private static final Duration TICK = Duration.ofMillis(100);
   private static final Duration ELECTION = Duration.ofSeconds(1);
 
+  /** A deposed leader notices by then: after several leases, and before a checker gives up. */
+  private static final Duration NOTICES_WITHIN = Duration.ofSeconds(45);
+
   private final Scheduler scheduler;
   private final Network network;
   private final List<Command> committed = new ArrayList<>();
@@ -193,7 +196,8 @@ public final class Consensus {
     }
 
     private void onTick() {
-      mayNotice = scheduler.oneIn(noticesOneIn);
+      boolean overdue = known.leads() && scheduler.now() - confirmedAt > NOTICES_WITHIN.toNanos();
+      mayNotice = scheduler.oneIn(noticesOneIn) || overdue;
       stepSoon();
     }
 
