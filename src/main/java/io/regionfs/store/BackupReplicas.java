@@ -122,9 +122,7 @@ public final class BackupReplicas {
       throw new FsException(Errno.EBUSY, "this host is getting the spill-over of file " + inode);
     }
     drop(inode);
-    RegionSlot slot = slots.occupy(inode, host.environment().timeOfDay());
-    slot.setCopyNumber(number);
-    slot.setState(Slot.IS_COPY);
+    RegionSlot slot = slots.occupyForCopy(inode, number, host.environment().timeOfDay());
     copies.put(inode, new Held(new LentRegion(inode, slot, host), home));
   }
 

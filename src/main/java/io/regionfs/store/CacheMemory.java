@@ -1,6 +1,5 @@
 package io.regionfs.store;
 
-import io.regionfs.data.Slot;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.DetachedTmpfs;
 import io.regionfs.verbs.Fabric;
@@ -73,9 +72,8 @@ final class CacheMemory implements AutoCloseable {
 
   /** An empty region that other hosts reach as they reach a backup, by a random number. */
   LentRegion newRegion(InodeId inode) {
-    RegionSlot slot = slots.occupy(inode, context.environment().timeOfDay());
-    slot.setCopyNumber(context.environment().random().nextLong() | 1);
-    slot.setState(Slot.IS_COPY);
+    long number = context.environment().random().nextLong() | 1;
+    RegionSlot slot = slots.occupyForCopy(inode, number, context.environment().timeOfDay());
     return new LentRegion(inode, slot, context);
   }
 

@@ -53,11 +53,12 @@ public final class RegionSlot {
   }
 
   /**
-   * Gives a free slot to a region, which is empty and was changed now.
+   * Gives a free slot to a region, which is empty and was changed now. A process may die between
+   * any two stores, here or in {@link #vacate}. So this sets every word, and the inode last.
    *
    * @throws FsException ENOSPC if the Java heap has no room for another region
    */
-  void occupy(InodeId inode, Instant now) {
+  void occupy(InodeId inode, long state, long copyNumber, Instant now) {
     HeapLimit heap = HeapLimit.ofProcess();
     boolean wasFull = heap.isFull(); // otherwise the file was admitted a moment ago
     if (!heap.admits(REGION_HEAP_BYTES) && wasFull) {
@@ -67,6 +68,9 @@ public final class RegionSlot {
       sizeWord.beginEpoch(0, false); // a former process could not vacate it
     }
     setAllocatedBytes(0);
+    Memory.putLongVolatile(address + Slot.STATE, Slot.stateWord(state, 0));
+    setCopyNumber(copyNumber);
+    setWantsCopies(false);
     long nanos = Slot.nanos(now);
     Memory.putLongVolatile(address + Slot.MTIME, nanos);
     Memory.putLongVolatile(address + Slot.CTIME, nanos);

@@ -104,7 +104,17 @@ public final class SlotTable implements AutoCloseable {
    * @throws FsException ENOSPC when tmpfs has no room for more slots, ENOMEM when they cannot be
    *     registered
    */
-  public synchronized RegionSlot occupy(InodeId inode, Instant now) {
+  RegionSlot occupy(InodeId inode, Instant now) {
+    return occupyAs(inode, Slot.ALONE, 0, now);
+  }
+
+  /** As {@link #occupy}, for a backup or a cached replica. */
+  RegionSlot occupyForCopy(InodeId inode, long copyNumber, Instant now) {
+    return occupyAs(inode, Slot.IS_COPY, copyNumber, now);
+  }
+
+  private synchronized RegionSlot occupyAs(
+      InodeId inode, long state, long copyNumber, Instant now) {
     int index = occupied.nextClearBit(next);
     if (index >= chunks.size() * CHUNK_SLOTS) {
       index = occupied.nextClearBit(0);
@@ -113,7 +123,7 @@ public final class SlotTable implements AutoCloseable {
       addChunk();
     }
     RegionSlot slot = slot(index);
-    slot.occupy(inode, now);
+    slot.occupy(inode, state, copyNumber, now);
     occupied.set(index);
     next = index + 1;
     return slot;
