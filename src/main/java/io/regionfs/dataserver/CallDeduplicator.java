@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.threads.ClockDrift;
 import io.regionfs.threads.Environment;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -102,6 +103,6 @@ final class CallDeduplicator {
 
   /** Whether a call without a known answer may have been carried out all the same. */
   synchronized boolean mayHaveMissed(HomeCall call) {
-    return call.getUnansweredNanos() > environment.nanos() - completeSince;
+    return ClockDrift.atMost(call.getUnansweredNanos()) > environment.nanos() - completeSince;
   }
 }

@@ -2,6 +2,7 @@ package io.regionfs.metaserver;
 
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
+import io.regionfs.threads.ClockDrift;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -32,12 +33,6 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 final class RecallTracker {
-  /**
-   * Here, cache leases last a twentieth (5 %) longer than at the node, because the clocks of two
-   * hosts may run up to 5 % apart.
-   */
-  private static final int CLOCK_TOLERANCE = 20;
-
   private static final int EVICTED_AT_ONCE = 1000;
 
   private final GrantTable grants;
@@ -69,7 +64,7 @@ final class RecallTracker {
   RecallTracker(
       GrantTable grants, Duration cacheLease, Duration cooling, Consumer<LeaseHolder> caller) {
     this.grants = grants;
-    this.cacheLeaseNanos = cacheLease.plus(cacheLease.dividedBy(CLOCK_TOLERANCE)).toNanos();
+    this.cacheLeaseNanos = ClockDrift.atMost(cacheLease.toNanos());
     this.coolingNanos = cooling.toNanos();
     this.caller = caller;
   }

@@ -4,6 +4,7 @@ import io.regionfs.data.AppendQuery;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.EarlierAppends;
 import io.regionfs.restart.AppendRecords;
+import io.regionfs.threads.ClockDrift;
 import java.util.List;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -75,17 +76,18 @@ public final class AppendLog {
   }
 
   private boolean wouldKnow(LentRegion region, AppendQuery query) {
-    long age = query.ageNanos();
-    // What was appended before the region came here has come with it.
-    long here = query.elsewhere() ? Math.min(age, region.ageNanos()) : age;
-    if (records == null ? query.inherited() : !records.reachBack(here)) {
+    long age = ClockDrift.atMost(query.ageNanos());
+    // What was appended before the region came here has come with it. But a former home of an
+    // older release has passed on nothing, and nobody has noticed that.
+    boolean knowsEarlier =
+        query.inherited()
+            ? region.ageNanos() >= query.ageNanos()
+            : region.changes().appends().reachBack(age);
+    if (query.elsewhere() && !knowsEarlier) {
       return false;
     }
-    // A former home of an older release has passed on nothing, and nobody has noticed that.
-    return !query.elsewhere()
-        || (query.inherited()
-            ? region.ageNanos() >= age
-            : region.changes().appends().reachBack(age));
+    long here = knowsEarlier ? Math.min(age, region.ageNanos()) : age;
+    return records == null ? !query.inherited() : records.reachBack(here);
   }
 
   /** What a new backup of the region has to know. No append is made meanwhile. */

@@ -6,7 +6,9 @@ import io.regionfs.proto.Awaited;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.threads.ManualEnvironment;
 import io.regionfs.threads.SystemEnvironment;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
@@ -39,6 +41,17 @@ class CallDeduplicatorTest {
     }
     assertThat(send(1, 1)).isFalse();
     assertThat(send(1, 19_998, 1L)).as("one that was not awaited any more").isTrue();
+  }
+
+  @Test
+  void aCallersSlowClockDoesNotHideARestart() {
+    ManualEnvironment time = new ManualEnvironment();
+    CallDeduplicator restarted = new CallDeduplicator(time, 2);
+    time.pass(Duration.ofSeconds(10));
+
+    HomeCall.Builder call = HomeCall.newBuilder();
+    assertThat(restarted.mayHaveMissed(call.setUnansweredNanos(9_000_000_000L).build())).isFalse();
+    assertThat(restarted.mayHaveMissed(call.setUnansweredNanos(9_600_000_000L).build())).isTrue();
   }
 
   @Test

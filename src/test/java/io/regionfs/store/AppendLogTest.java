@@ -1,0 +1,60 @@
+package io.regionfs.store;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.data.AppendQuery;
+import io.regionfs.model.InodeId;
+import io.regionfs.restart.AppendRecords;
+import io.regionfs.restart.MountRecords;
+import io.regionfs.threads.ManualEnvironment;
+import java.io.IOException;
+import java.time.Duration;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A home whose records began ten seconds ago is asked about an append that they do not have. */
+class AppendLogTest {
+  private static final InodeId FILE = new InodeId(5);
+
+  private final ManualEnvironment time = LentMemoryFixture.withoutThreads();
+  private final MountRecords records = MountRecords.inMemory(time);
+  private final LentMemoryFixture home;
+
+  AppendLogTest() throws IOException {
+    home = new LentMemoryFixture(1 << 20);
+    home.restart(time);
+    home.open(FILE.value()).close();
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    home.close();
+    records.close();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void recordsOfARegionsWholeLifeHoldWhateverTheSendersClockSays(boolean elsewhere) {
+    time.pass(Duration.ofSeconds(10));
+
+    assertThat(find(Duration.ofMillis(10_400), elsewhere)).isEqualTo(AppendRecords.NOT_MADE);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aSendersSlowClockDoesNotHideALossOfRecords(boolean elsewhere) throws IOException {
+    home.restart();
+    time.pass(Duration.ofSeconds(10));
+
+    assertThat(find(Duration.ofSeconds(9), elsewhere)).isEqualTo(AppendRecords.NOT_MADE);
+    assertThatThrownBy(() -> find(Duration.ofMillis(9_600), elsewhere))
+        .hasMessageContaining("not known whether the bytes were appended");
+  }
+
+  private long find(Duration age, boolean elsewhere) {
+    return new AppendLog(records.appends())
+        .find(home.memory.find(FILE), new AppendQuery(1, age.toNanos(), elsewhere, false));
+  }
+}
