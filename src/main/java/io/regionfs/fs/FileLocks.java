@@ -222,10 +222,7 @@ final class FileLocks {
         open.requireUsable();
       }
       try {
-        // Beside a lost lock, this one would never be released. The service ends it with the open.
-        long oldest = table.of(inode).lostLeases();
-        if ((oldest >= 0 && oldest != lostLeases)
-            || !metadata.lockHere(inode, message(request), wait)) {
+        if (!metadata.lockHere(inode, message(request), wait)) {
           open.register();
           metadata.lock(
               inode, message(request), wait, table.meets(holder, request.first(), request.last()));
@@ -260,6 +257,7 @@ final class FileLocks {
     }
   }
 
+  /** A lost lock is released too: the journal may have brought it to the service after the loss. */
   private void unlock(Holder holder, LockRequest request, boolean mapped) {
     if (!table.meets(holder, request.first(), request.last())) {
       return;
@@ -268,9 +266,7 @@ final class FileLocks {
       pages.refresh(inode, mayLeaveStores(holder));
     }
     recordReleasing(holder, request.first(), request.last());
-    if (!table.isLost(holder)) {
-      metadata.unlock(inode, message(request));
-    }
+    metadata.unlock(inode, message(request));
     table.released(holder, request.first(), request.last());
   }
 
@@ -328,9 +324,7 @@ final class FileLocks {
         pages.refresh(inode, true);
       }
       recordReleasing(holder, 0, Long.MAX_VALUE);
-      if (!table.isLost(holder)) {
-        metadata.endLocks(inode, holder.owner(), holder.flock());
-      }
+      metadata.endLocks(inode, holder.owner(), holder.flock());
       table.released(holder, 0, Long.MAX_VALUE);
     }
   }

@@ -49,6 +49,35 @@ class LockFaultsTest extends WorstMoments {
     }
   }
 
+  /** The node takes the lock while it is cut off, and sends it after it has joined again. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  @SuppressWarnings("MustBeClosedChecker") // closing is the subject
+  void aLostLockThatTheJournalHasBroughtBackIsReleased(boolean byClosing) {
+    NodeHost holder = cluster.add(AMPLE_BYTES);
+    NodeHost other = cluster.add(AMPLE_BYTES);
+    InodeId file = makeFile(holder.node(), directory(holder.node()));
+    holder.files().sync();
+    Runnable reconnect = cluster.network.drop(call -> call.from().equals(holder.name));
+    OpenFile own = open(holder.node(), file);
+    lock(own);
+    try (OpenFile keepsItOpen = open(holder.node(), file)) {
+      cluster.pass(Duration.ofSeconds(12));
+      reconnect.run();
+      cluster.pass(Duration.ofSeconds(10));
+      assertThatThrownBy(() -> lock(own)).hasMessageContaining("was lost");
+
+      if (byClosing) {
+        own.close();
+      } else {
+        own.lock(new LockRequest(1, true, LockRequest.Kind.UNLOCK, 0, Long.MAX_VALUE, 1), false);
+      }
+
+      lock(open(other.node(), file));
+      assertThatThrownBy(() -> lock(keepsItOpen)).hasMessageContaining("EAGAIN");
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void aWriteThatWaitsForAQuotaAtItsOwnHostEndsWithItsLock(boolean append) {
