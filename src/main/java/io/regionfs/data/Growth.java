@@ -33,6 +33,7 @@ final class Growth {
   private static final int MOST_MOVES = 3;
 
   private static final int MOST_CHANGES = 64;
+  private static final int MOST_OUTAGES = 3;
   private static final long MOVING_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final Duration MOVING_PAUSE = Duration.ofMillis(20);
 
@@ -54,6 +55,7 @@ final class Growth {
   private final Set<NodeId> failed = new HashSet<>();
   private int moves;
   private int changes;
+  private int outages;
   private int evictions;
   private int evictionsElsewhere;
 
@@ -96,6 +98,9 @@ final class Growth {
       }
     } catch (FsException e) {
       LOG.debug("file {} gets no more room: {}", inode, e.getMessage());
+      if ((e.errno() == Errno.EIO || e.errno() == Errno.EAGAIN) && ++outages <= MOST_OUTAGES) {
+        return null; // a host is away, which says nothing about room: the next attempt will tell
+      }
       throw Retry.orInterrupt(e, full.failure());
     }
   }
