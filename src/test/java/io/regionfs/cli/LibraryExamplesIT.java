@@ -62,7 +62,8 @@ class LibraryExamplesIT extends CommonCluster {
    */
   private static final String SWAPPED_PROGRAM =
       """
-      import mmap
+      import mmap, os
+      os.sched_setaffinity(0, [min(os.sched_getaffinity(0))])  # the kernel skips new pages of other processors
       pages = 4000
       memory = mmap.mmap(-1, pages * 4096, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS)
       for i in range(pages): memory[i * 4096:i * 4096 + 8] = i.to_bytes(8, "little")
