@@ -197,7 +197,9 @@ final class DelegationState {
         && ((journal.isActive() && !journal.replicated.isCountedOn()) || client.isLeaseHeld())) {
       return new Step.Answered(names.query(query));
     }
-    if (awaitsReturn(List.of(NamedInodes.of(query)))) {
+    // The service would deny an inode that is only in the journal.
+    if ((covered && journal.isPending(journal.position()))
+        || awaitsReturn(List.of(NamedInodes.of(query)))) {
       return Step.WAIT;
     }
     return covered ? Step.NONE : acquisitions.stepBeforeService(caller);

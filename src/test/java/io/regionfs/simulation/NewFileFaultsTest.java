@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,6 +18,31 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Hosts fail, or are slow, while a file is made or first written. */
 class NewFileFaultsTest extends WorstMoments {
+  @Test
+  void anInodeThatIsOnlyInTheJournalExistsWhileItsHostHasNoCacheLease() {
+    NodeHost maker = cluster.add(AMPLE_BYTES);
+    cluster.addAll(1, AMPLE_BYTES);
+    cluster.awaitRenewals();
+    InodeId directory = directory(maker.node(), "replicas", "2");
+    for (int i = 0; i < 30; i++) { // until the directory is delegated, and its journal has a backup
+      maker
+          .files()
+          .create(directory, Name.of("f" + i), 0666, Program.O_RDWR, Program.CALLER)
+          .file()
+          .close();
+      cluster.pass(Duration.ofMillis(100));
+    }
+    assertThat(cluster.consensus.holderOf(directory)).isEqualTo(maker.id());
+    Runnable deliver =
+        cluster.network.hold(
+            call -> call.request().hasMembership() || call.request().getOperation().hasDelegated());
+    InodeId made = maker.files().makeDirectory(directory, NAME, 0777, Program.CALLER).inode();
+    cluster.pass(Duration.ofSeconds(3));
+    cluster.scheduler.after(Duration.ofSeconds(1).toNanos(), deliver);
+
+    assertThat(maker.node().metadata().attributes(made).inode()).isEqualTo(made);
+  }
+
   @Test
   void aStripedFileIsEmptyIfItsFirstWriterDiesBeforeItReachesTheHosts() {
     cluster.addAll(2, AMPLE_BYTES, "dirsync");
