@@ -80,9 +80,7 @@ public final class AppendLog {
     // What was appended before the region came here has come with it. But a former home of an
     // older release has passed on nothing, and nobody has noticed that.
     boolean knowsEarlier =
-        query.inherited()
-            ? region.ageNanos() >= query.ageNanos()
-            : region.changes().appends().reachBack(age);
+        query.inherited() ? region.ageNanos() >= age : region.changes().appends().reachBack(age);
     if (query.elsewhere() && !knowsEarlier) {
       return false;
     }

@@ -5,6 +5,7 @@ import io.regionfs.model.AppendIds;
 import io.regionfs.proto.EarlierAppends;
 import io.regionfs.proto.KnownAppend;
 import io.regionfs.restart.AppendRecords.Made;
+import io.regionfs.threads.ClockDrift;
 import io.regionfs.threads.Environment;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -167,7 +168,7 @@ public final class KnownAppends {
     if (nanos == 0) {
       completeSince = null;
     } else {
-      missUntil(environment.nanos() - nanos);
+      missUntil(environment.nanos() - ClockDrift.atLeast(nanos));
     }
     primarys.getAppendsList().forEach(one -> add(one.getId(), one.getOffset()));
   }

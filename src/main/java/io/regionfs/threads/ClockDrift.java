@@ -10,4 +10,9 @@ public final class ClockDrift {
   public static long atMost(long nanos) {
     return nanos + nanos / ONE_IN;
   }
+
+  /** As {@link #atMost}, but the fewest. */
+  public static long atLeast(long nanos) {
+    return nanos - nanos / ONE_IN;
+  }
 }

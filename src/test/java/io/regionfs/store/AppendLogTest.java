@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A home whose records began ten seconds ago is asked about an append that they do not have. */
@@ -39,22 +40,23 @@ class AppendLogTest {
   void recordsOfARegionsWholeLifeHoldWhateverTheSendersClockSays(boolean elsewhere) {
     time.pass(Duration.ofSeconds(10));
 
-    assertThat(find(Duration.ofMillis(10_400), elsewhere)).isEqualTo(AppendRecords.NOT_MADE);
+    assertThat(find(Duration.ofMillis(10_400), elsewhere, false)).isEqualTo(AppendRecords.NOT_MADE);
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void aSendersSlowClockDoesNotHideALossOfRecords(boolean elsewhere) throws IOException {
+  @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+  void aSendersSlowClockDoesNotHideALossOfRecords(boolean elsewhere, boolean inherited)
+      throws IOException {
     home.restart();
     time.pass(Duration.ofSeconds(10));
 
-    assertThat(find(Duration.ofSeconds(9), elsewhere)).isEqualTo(AppendRecords.NOT_MADE);
-    assertThatThrownBy(() -> find(Duration.ofMillis(9_600), elsewhere))
+    assertThat(find(Duration.ofSeconds(9), elsewhere, inherited)).isEqualTo(AppendRecords.NOT_MADE);
+    assertThatThrownBy(() -> find(Duration.ofMillis(9_600), elsewhere, inherited))
         .hasMessageContaining("not known whether the bytes were appended");
   }
 
-  private long find(Duration age, boolean elsewhere) {
+  private long find(Duration age, boolean elsewhere, boolean inherited) {
     return new AppendLog(records.appends())
-        .find(home.memory.find(FILE), new AppendQuery(1, age.toNanos(), elsewhere, false));
+        .find(home.memory.find(FILE), new AppendQuery(1, age.toNanos(), elsewhere, inherited));
   }
 }

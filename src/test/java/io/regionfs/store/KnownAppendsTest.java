@@ -28,10 +28,10 @@ class KnownAppendsTest {
   }
 
   @Test
-  void aLaterLossOfThePrimaryCounts() {
+  void aLaterLossOfThePrimaryCountsEvenIfItsClockIsFast() {
     backup.take(EarlierAppends.newBuilder().setCompleteNanos(5 * SECOND).build());
-    assertThat(backup.reachBack(5 * SECOND)).isTrue();
-    assertThat(backup.reachBack(6 * SECOND)).isFalse();
+    assertThat(backup.reachBack(47 * SECOND / 10)).isTrue();
+    assertThat(backup.reachBack(48 * SECOND / 10)).isFalse();
   }
 
   @Test
