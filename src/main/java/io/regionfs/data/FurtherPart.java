@@ -82,6 +82,7 @@ final class FurtherPart {
    * @param full the part whose host has no memory for the range
    * @param offset or {@link Growth#AT_END}
    * @throws FsException if the file cannot get a further part
+   * @throws PartFailure if one of its parts fails
    */
   void add(int full, long offset, long length) {
     require(layout.part(full).start() == last, "only its end can go on at another host");
@@ -95,8 +96,6 @@ final class FurtherPart {
       long held = heldByLast();
       long tail = bytesOf(tail(file, start(file, needed, held, 0)));
       split(file, needed, choose(tail, length - stat.allocatedBytes()), held);
-    } catch (PartFailure e) {
-      throw e.failure();
     }
   }
 

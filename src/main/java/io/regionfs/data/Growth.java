@@ -33,7 +33,7 @@ final class Growth {
   private static final int MOST_MOVES = 3;
 
   private static final int MOST_CHANGES = 64;
-  private static final int MOST_OUTAGES = 3;
+  private static final Set<Errno> OUTAGES = Set.of(Errno.EIO, Errno.EAGAIN, Errno.ETIMEDOUT);
   private static final long MOVING_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final Duration MOVING_PAUSE = Duration.ofMillis(20);
 
@@ -55,7 +55,6 @@ final class Growth {
   private final Set<NodeId> failed = new HashSet<>();
   private int moves;
   private int changes;
-  private int outages;
   private int evictions;
   private int evictionsElsewhere;
 
@@ -72,36 +71,46 @@ final class Growth {
    * Returns the layout under which the operation is to be repeated; null: the same one.
    *
    * @throws FsException what the primary has answered, if no room is found
+   * @throws PartFailure if a host is away or busy, which says nothing about room
    */
   @Nullable Layout makeRoom(Layout known, PartFailure full) {
     if (++changes > MOST_CHANGES) {
       throw full.failure();
     }
-    // The refusal may also be that of a backup.
-    List<NodeId> hosts = known.part(full.part()).upToDate();
-    NodeId host = hosts.get(evictions % hosts.size());
+    PartFailure remedy;
     try {
-      if (evict(RoomNeed.ROOM_NEED_IF_ALL_FULL, host)) {
-        return null;
-      }
-      try {
-        return spread(known, full.part());
-      } catch (FsException e) {
-        boolean made =
-            e.errno() == Errno.ENOSPC
-                && regions.metadata().evictions().isActive()
-                && (evict(RoomNeed.ROOM_NEED_AT_HOST, host) || evictElsewhere(host));
-        if (!made) {
-          throw e;
-        }
-        return null;
-      }
+      return evictOrSpread(known, full.part());
     } catch (FsException e) {
-      LOG.debug("file {} gets no more room: {}", inode, e.getMessage());
-      if ((e.errno() == Errno.EIO || e.errno() == Errno.EAGAIN) && ++outages <= MOST_OUTAGES) {
-        return null; // a host is away, which says nothing about room: the next attempt will tell
+      remedy = new PartFailure(full.part(), e);
+    } catch (PartFailure e) {
+      remedy = e;
+    }
+    LOG.debug("file {} gets no more room: {}", inode, remedy.failure().getMessage());
+    if (OUTAGES.contains(remedy.failure().errno())) {
+      changes--;
+      throw remedy;
+    }
+    throw Retry.orInterrupt(remedy.failure(), full.failure());
+  }
+
+  private @Nullable Layout evictOrSpread(Layout known, int part) {
+    // The refusal may also be that of a backup.
+    List<NodeId> hosts = known.part(part).upToDate();
+    NodeId host = hosts.get(evictions % hosts.size());
+    if (evict(RoomNeed.ROOM_NEED_IF_ALL_FULL, host)) {
+      return null;
+    }
+    try {
+      return spread(known, part);
+    } catch (FsException e) {
+      boolean made =
+          e.errno() == Errno.ENOSPC
+              && regions.metadata().evictions().isActive()
+              && (evict(RoomNeed.ROOM_NEED_AT_HOST, host) || evictElsewhere(host));
+      if (!made) {
+        throw e;
       }
-      throw Retry.orInterrupt(e, full.failure());
+      return null;
     }
   }
 

@@ -92,11 +92,15 @@ public final class LayoutRegion implements Region {
       Layout tried = next != null ? next : at.layout;
       if (failed.failure().errno() == Errno.ENOSPC && length > 0) {
         growth = growth != null ? growth : new Growth(inode, regions, offset, length);
-        next = makeRoom(growth, tried, failed);
-      } else {
-        Layout newer = retry.after(failed, tried);
-        next = newer != null ? newer : next;
+        try {
+          next = makeRoom(growth, tried, failed);
+          continue;
+        } catch (PartFailure outage) {
+          failed = outage;
+        }
       }
+      Layout newer = retry.after(failed, tried);
+      next = newer != null ? newer : next;
     }
   }
 
