@@ -175,8 +175,7 @@ final class Growth {
   private Layout afterMoves() {
     Layout layout = layoutNow();
     long since = environment.nanos();
-    while (layout.wanted() == 1
-        && layout.isReplicated()
+    while (layout.parts().stream().anyMatch(part -> part.hosts().size() > part.wanted())
         && environment.nanos() - since < MOVING_NANOS) {
       pause();
       layout = layoutNow();
@@ -184,7 +183,7 @@ final class Growth {
     return layout;
   }
 
-  /** Returns whether the part has moved. */
+  /** Returns whether the layout has changed, by this move or otherwise. */
   private boolean move(Layout layout, int part) {
     NodeId from = layout.part(part).primary();
     long held = regions.at(from).stat(inode, from).allocatedBytes();
@@ -204,7 +203,7 @@ final class Growth {
         throw e;
       }
       LOG.debug("file {} does not move: {}", inode, e.getMessage());
-      return !afterMoves().primaries().equals(layout.primaries());
+      return !afterMoves().equals(layout);
     }
   }
 }

@@ -10,6 +10,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -22,7 +23,7 @@ class GrowthFaultsTest extends WorstMoments {
   private static final int HOME_BYTES = 1 << 20;
   private static final int PAGE = 4096;
 
-  private boolean wasCutOff;
+  private boolean struck;
 
   static Stream<Arguments> cuts() {
     return Stream.of(1, 2)
@@ -45,7 +46,11 @@ class GrowthFaultsTest extends WorstMoments {
     try (OpenFile open = open(writer.node, file)) {
       writer.write(open, 0, PAGE, 1, true);
       fill(home.node());
-      cutOffAt(home, atCall);
+      strikeAt(
+          atCall,
+          () ->
+              cluster.scheduler.after(
+                  Duration.ofSeconds(15).toNanos(), cluster.network.isolate(home.name)));
 
       try {
         writer.write(open, 0, PAGE, 2, true);
@@ -54,10 +59,75 @@ class GrowthFaultsTest extends WorstMoments {
         assertThat(copies).as("with a backup it fails over").isOne();
         return;
       } finally {
-        assertThat(wasCutOff).as("cut off during the write").isTrue();
+        assertThat(struck).as("cut off during the write").isTrue();
       }
 
       assertThat(writer.read(open, 0, 3 * PAGE)).hasSize(2 * PAGE / Long.BYTES).endsWith(2);
+    }
+  }
+
+  static IntStream calls() {
+    return IntStream.rangeClosed(1, 30);
+  }
+
+  @ParameterizedTest
+  @MethodSource("calls")
+  void aFullHomeThatRestartsUnderTwoWritersIsNoFullCluster(int atCall) {
+    NodeHost home = cluster.add(HOME_BYTES, "dirsync");
+    List<NodeHost.Node> others = start(3);
+    InodeId file = makeFile(home.node(), directory(home.node(), "replicas", "2"));
+    Program one = new Program(others.get(0));
+    Program two = new Program(others.get(1));
+    try (OpenFile first = open(one.node, file);
+        OpenFile second = open(two.node, file)) {
+      one.write(first, 0, PAGE, 1, true);
+      fill(home.node());
+      strikeAt(
+          atCall,
+          () -> {
+            var unused =
+                cluster.runInBackground(
+                    () -> {
+                      home.kill();
+                      cluster.pass(Duration.ofSeconds(7));
+                      cluster.startAgain(home);
+                    });
+          });
+
+      cluster.inParallel(
+          List.of(
+              () -> one.write(first, PAGE, PAGE, 2, false),
+              () -> two.write(second, 2 * PAGE, PAGE, 2, false)));
+
+      assertThat(struck).isTrue();
+      assertThat(one.read(first, 0, 4 * PAGE)).hasSize(3 * PAGE / Long.BYTES).endsWith(2);
+    }
+  }
+
+  /** The only host with room is in the layout already, for the first writer's move. */
+  @Test
+  void aSecondWriterWaitsForTheMoveOfAReplicatedFile() {
+    int bytes = 20 * HOME_BYTES;
+    NodeHost.Node home = cluster.add(bytes, "dirsync").node();
+    Program one = new Program(home);
+    Program two = new Program(cluster.add(bytes + 16 * PAGE, "dirsync").node());
+    InodeId file = makeFile(home, directory(home, "replicas", "2"));
+    try (OpenFile first = open(one.node, file);
+        OpenFile second = open(two.node, file)) {
+      for (int at = 0; at < bytes; at += HOME_BYTES) {
+        one.write(first, at, HOME_BYTES, 1, false);
+      }
+      cluster.addAll(1, AMPLE_BYTES);
+      cluster.awaitRenewals();
+      Runnable goOn = cluster.network.slowDown(cluster.nodes.get(2).name);
+      var moving = cluster.runInBackground(() -> one.write(first, bytes, PAGE, 2, false));
+      cluster.await(() -> isCopied(file), () -> "it does not move");
+      cluster.scheduler.after(Duration.ofSeconds(1).toNanos(), goOn);
+
+      two.write(second, bytes + PAGE, PAGE, 2, false);
+
+      assertThat(cluster.join(moving)).isTrue();
+      assertThat(two.read(second, bytes, 3 * PAGE)).hasSize(2 * PAGE / Long.BYTES).containsOnly(2);
     }
   }
 
@@ -80,6 +150,10 @@ class GrowthFaultsTest extends WorstMoments {
     }
   }
 
+  private boolean isCopied(InodeId file) {
+    return !cluster.consensus.layoutOf(file).part(0).syncing().isEmpty();
+  }
+
   private void fill(NodeHost.Node home) {
     InodeId filler =
         home.files().makeFile(InodeId.ROOT, Name.of("filler"), 0666, Program.CALLER).inode();
@@ -89,16 +163,15 @@ class GrowthFaultsTest extends WorstMoments {
     cluster.awaitRenewals();
   }
 
-  /** For longer than its lease, when the cluster has made so many further calls to homes. */
-  private void cutOffAt(NodeHost host, int atCall) {
+  /** When the cluster has made so many further calls to homes. */
+  private void strikeAt(int atCall, Runnable fault) {
     AtomicInteger calls = new AtomicInteger();
     var unused =
         cluster.network.drop(
             call -> {
               if (call.request().hasHome() && calls.incrementAndGet() == atCall) {
-                wasCutOff = true;
-                Runnable reconnect = cluster.network.isolate(host.name);
-                cluster.scheduler.after(Duration.ofSeconds(15).toNanos(), reconnect);
+                struck = true;
+                fault.run();
               }
               return false;
             });
