@@ -216,8 +216,6 @@ public final class NodeCore {
       succession.beforeReplay(journal);
     }
     if (!flags.readOnlyHost()) {
-      Runnable beforeReturn =
-          succession == null ? () -> {} : () -> succession.beforeReturningDirectories(joined);
       boolean sent =
           JournalReplay.run(
               metadata.delegationService(),
@@ -225,8 +223,7 @@ public final class NodeCore {
               journal,
               new DelegatedRegions(lent()),
               hosts -> JournalSessions.askToSend(others, joined.node(), hosts),
-              succession == null ? joined::joinAgain : beforeReturn,
-              beforeReturn);
+              succession == null ? joined::joinAgain : succession.duringReplay(joined));
       if (sent && succession == null) {
         joined.joinAgain();
       }

@@ -187,12 +187,31 @@ final class Succession {
                     : RequestRecords.Outcome.NOT_DONE);
   }
 
-  /**
-   * The journal may have made files that are open, or closed some that are open again under the
-   * delegation.
-   */
-  void beforeReturningDirectories(Membership membership) {
-    var unused = membership.resume(new InheritedOpens(records()).keepingAll());
+  JournalReplay.Listener duringReplay(Membership membership) {
+    return new JournalReplay.Listener() {
+      @Override
+      public void onLeaseEnded() {
+        resume();
+      }
+
+      /**
+       * The journal may have made files that are open, or closed some that are open again under the
+       * delegation.
+       */
+      @Override
+      public void beforeReturn() {
+        resume();
+      }
+
+      @Override
+      public void onRefused(long journal, long last) {
+        records().requests().failJournaledAfter(journal, last);
+      }
+
+      private void resume() {
+        var unused = membership.resume(new InheritedOpens(records()).keepingAll());
+      }
+    };
   }
 
   void afterReplay(MetadataClient metadata, Membership membership) throws IOException {

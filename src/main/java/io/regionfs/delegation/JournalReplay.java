@@ -30,14 +30,23 @@ public final class JournalReplay {
 
   private JournalReplay() {}
 
+  /** What the node that starts has to do during the replay. */
+  public interface Listener {
+    /** Has to join again: a node that starts does not renew its lease. */
+    void onLeaseEnded();
+
+    /** The service has the commands, and no other node can use the directories yet. */
+    default void beforeReturn() {}
+
+    /** The commands after this number came too late. The journal is not deleted yet. */
+    default void onRefused(long journal, long last) {}
+  }
+
   /**
    * Sends the commands, returns all directories that the earlier process had, and deletes the
    * journal.
    *
    * @param askBackups has hosts send their replicas of the journal; false if one has not answered
-   * @param joinAgain runs if the lease has ended, which a starting node does not renew
-   * @param beforeReturn runs when the service has the commands, and no other node can use the
-   *     directories yet
    * @return whether there were any commands. The node then has to join again, because they open
    *     files that nobody uses any more.
    */
@@ -47,18 +56,18 @@ public final class JournalReplay {
       List<Path> journal,
       OwnRegions regions,
       Predicate<List<NodeId>> askBackups,
-      Runnable joinAgain,
-      Runnable beforeReturn)
+      Listener listener)
       throws IOException {
     List<Delegated> left = CommandJournal.read(journal);
     boolean refused = false;
     for (Delegated.Builder batch : batches(left)) {
-      refused |= sendAsMember(service, batch.setAfterBackups(true), joinAgain).getErrno() != 0;
+      refused |= sendAsMember(service, batch.setAfterBackups(true), listener).getErrno() != 0;
     }
-    beforeReturn.run();
+    listener.beforeReturn();
     boolean fromBackups = returnAll(service, node, askBackups, left.isEmpty() ? BACKUP_NANOS : 0);
     if (refused) {
-      new RefusedJournal(service, node.value(), regions).awaitSalvage(left);
+      long last = new RefusedJournal(service, node.value(), regions).awaitSalvage(left);
+      listener.onRefused(left.get(0).getJournal(), last);
     }
     for (Path path : journal) {
       Files.deleteIfExists(path);
@@ -143,7 +152,7 @@ public final class JournalReplay {
     return batches;
   }
 
-  private static Reply sendAsMember(Service service, Delegated.Builder batch, Runnable joinAgain) {
+  private static Reply sendAsMember(Service service, Delegated.Builder batch, Listener listener) {
     while (true) {
       try {
         return send(service, batch);
@@ -152,7 +161,7 @@ public final class JournalReplay {
           throw e;
         }
         LOG.warn("The lease has run out during the start; joining again");
-        joinAgain.run();
+        listener.onLeaseEnded();
       }
     }
   }

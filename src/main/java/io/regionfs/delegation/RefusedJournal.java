@@ -1,5 +1,6 @@
 package io.regionfs.delegation;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.DelegatedDirectories.Service;
 import io.regionfs.meta.Messages;
@@ -80,9 +81,11 @@ final class RefusedJournal {
    * Repeating this does no harm.
    *
    * @param batches of one journal, at least one; the service may have applied the first commands
+   * @return the number of the last command that is known to be applied
    * @throws FsException if it has to be repeated later
    */
-  void salvage(List<Delegated> batches) {
+  @CanIgnoreReturnValue
+  long salvage(List<Delegated> batches) {
     SortedMap<Long, Command> refused = new TreeMap<>();
     for (Delegated batch : batches) {
       for (int i = 0; i < batch.getCommandsCount(); i++) {
@@ -105,7 +108,7 @@ final class RefusedJournal {
         throw e;
       }
       if (byBackup && e.errno() == Errno.ENOENT) {
-        return; // the node or another backup has sent everything
+        return last; // the node or another backup has sent everything
       }
       report(refused, last, "may not have been applied");
       if (!files.isEmpty()) {
@@ -118,14 +121,14 @@ final class RefusedJournal {
     if (!directory.isEmpty()) {
       LOG.error("The files that these changes made are in /{} of the filesystem", directory);
     }
+    return last;
   }
 
   /** The same, but waits for absent nodes: until they return, or their directories are released. */
-  void awaitSalvage(List<Delegated> batches) {
+  long awaitSalvage(List<Delegated> batches) {
     while (true) {
       try {
-        salvage(batches);
-        return;
+        return salvage(batches);
       } catch (FsException e) {
         if (e.errno() != Errno.EIO) {
           throw e;

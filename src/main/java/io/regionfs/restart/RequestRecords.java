@@ -94,6 +94,20 @@ public final class RequestRecords {
     resolve(JOURNALED, journal);
   }
 
+  /**
+   * The service has refused the commands of a journal after this number, so their requests have to
+   * fail. Called before the journal is deleted.
+   */
+  public void failJournaledAfter(long journal, long last) {
+    for (int slot : inherited.values()) {
+      if (table.get(slot, STATE) == DONE
+          && table.get(slot, SERIES) == journal
+          && table.get(slot, NUMBER) > last) {
+        table.set(slot, STATE, UNKNOWN);
+      }
+    }
+  }
+
   /** Decides the inherited commands that the metadata service may have got. */
   public void resolveSent(Witness service) throws IOException {
     resolve(SENT, service);

@@ -1,6 +1,7 @@
 package io.regionfs.cli;
 
 import static io.regionfs.testing.Polling.await;
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -18,6 +19,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -81,6 +84,46 @@ class RestartIT {
     ClusterFixture.kill(mounts.node(mnt));
     assertThatThrownBy(() -> Files.createFile(mnt.resolve("g"))).isInstanceOf(IOException.class);
     mounts.discard(mnt).succeeded();
+  }
+
+  /** The rename waits for the backup of the journal, which frees the directory without it. */
+  @Test
+  @SuppressWarnings("try") // the fixture may be interrupted
+  void aChangeThatCameTooLateFailsAlsoAfterACrash() throws Exception {
+    try (ClusterFixture cluster = new ClusterFixture(2, 1, "-o", "restart")) {
+      Path top = Files.createDirectory(cluster.mnt(1).resolve("top"));
+      cluster.shell.run("setfattr", "-n", "user.regionfs.replicas", "-v", 2, top).succeeded();
+      Files.createFile(top.resolve("0"));
+      AtomicInteger done = new AtomicInteger();
+      AtomicInteger last = new AtomicInteger(Integer.MAX_VALUE);
+      FutureTask<Integer> renames = new FutureTask<>(() -> renameUpTo(top, done, last));
+      new Thread(renames, "renames").start();
+      await(() -> done.get() > 200);
+      cluster.cluster("cut", 1).succeeded();
+      Path seen = cluster.mnt(2).resolve("top");
+      await(() -> cluster.shell.run("mkdir", "-p", seen.resolve("freed")).exit() == 0);
+      last.set(0);
+
+      ProcessHandle.of(cluster.pid(1)).orElseThrow().destroyForcibly();
+      cluster.cluster("heal", 1).succeeded();
+
+      int acknowledged = renames.get();
+      assertThat(seen.toFile().list()).containsAnyOf("" + acknowledged, "" + (acknowledged + 1));
+    }
+  }
+
+  /** Renames 0 to 1, 1 to 2 and so on. Returns the last name that a successful call has given. */
+  private static int renameUpTo(Path directory, AtomicInteger done, AtomicInteger last)
+      throws InterruptedException {
+    try {
+      for (int i = 0; i < last.get(); i = done.incrementAndGet()) {
+        Thread.sleep(10); // the cut is to come between two calls
+        Files.move(directory.resolve("" + i), directory.resolve("" + (i + 1)), ATOMIC_MOVE);
+      }
+    } catch (IOException e) {
+      assertThat(e).hasMessageContaining("Input/output error");
+    }
+    return done.get();
   }
 
   /** Java 25 starts the watchdog by fork(2). A killed process cannot resolve a page fault. */

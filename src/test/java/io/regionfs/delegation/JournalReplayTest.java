@@ -66,17 +66,13 @@ class JournalReplayTest {
       }
     }
     assertThat(JournalReplay.isAnyLeft(paths)).isTrue();
-    assertThat(
-            JournalReplay.run(
-                service, NODE, paths, new FakeRegions(), hosts -> true, () -> {}, () -> {}))
+    assertThat(JournalReplay.run(service, NODE, paths, new FakeRegions(), hosts -> true, () -> {}))
         .isTrue();
     assertThat(sent.get(0).getCommandsList())
         .extracting(Command::getNewInode)
         .containsExactly(1L, 2L, 3L);
     assertThat(JournalReplay.isAnyLeft(paths)).isFalse();
-    assertThat(
-            JournalReplay.run(
-                service, NODE, paths, new FakeRegions(), hosts -> true, () -> {}, () -> {}))
+    assertThat(JournalReplay.run(service, NODE, paths, new FakeRegions(), hosts -> true, () -> {}))
         .isFalse();
   }
 

@@ -113,6 +113,21 @@ class MountRecordsTest {
   }
 
   @Test
+  void onlyTheRefusedCommandsOfAJournalFail() throws IOException {
+    records.requests().begin(2, Change.RENAME).journaling(11, 5, 0);
+    records.requests().begin(4, Change.RENAME).journaling(11, 6, 0);
+    records.requests().begin(6, Change.RENAME).journaling(12, 7, 0);
+    crash();
+    records.requests().resolveJournaled((journal, number) -> Outcome.done(0));
+    records.requests().failJournaledAfter(11, 5);
+    crash();
+    assertThat(records.requests().begin(2, Change.RENAME).earlierOutcome().done()).isTrue();
+    assertThat(records.requests().begin(4, Change.RENAME).earlierOutcome())
+        .isEqualTo(Outcome.UNKNOWN);
+    assertThat(records.requests().begin(6, Change.RENAME).earlierOutcome().done()).isTrue();
+  }
+
+  @Test
   void anAppendKeepsItsIdAndItsLane() throws IOException {
     long id = records.requests().begin(2, Change.APPEND).appending(1);
     crash();
