@@ -70,13 +70,15 @@ final class Growth {
   /**
    * Returns the layout under which the operation is to be repeated; null: the same one.
    *
+   * @param movedAt when a part was last seen to have left its primary; null: never
    * @throws FsException what the primary has answered, if no room is found
    * @throws PartFailure if a host is away or busy, which says nothing about room
    */
-  @Nullable Layout makeRoom(Layout known, PartFailure full) {
+  @Nullable Layout makeRoom(Layout known, PartFailure full, @Nullable Long movedAt) {
     if (++changes > MOST_CHANGES) {
       throw full.failure();
     }
+    boolean oldFigures = figuresMayPrecede(movedAt);
     PartFailure remedy;
     try {
       return evictOrSpread(known, full.part());
@@ -90,7 +92,17 @@ final class Growth {
       changes--;
       throw remedy;
     }
+    if (oldFigures && remedy.failure().errno() == Errno.ENOSPC) {
+      while (figuresMayPrecede(movedAt)) {
+        pause(); // the host that the file has left may still seem full
+      }
+      return null;
+    }
     throw Retry.orInterrupt(remedy.failure(), full.failure());
+  }
+
+  private boolean figuresMayPrecede(@Nullable Long nanos) {
+    return nanos != null && environment.nanos() - nanos < FIGURES_NANOS;
   }
 
   private @Nullable Layout evictOrSpread(Layout known, int part) {

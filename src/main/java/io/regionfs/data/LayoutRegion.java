@@ -44,6 +44,9 @@ public final class LayoutRegion implements Region {
   /** When the file was opened or last appended to, by {@code Environment.nanos}. */
   private volatile long homeSeenAt;
 
+  /** When a part was last seen to have left its primary; null: never. */
+  private volatile @Nullable Long movedAt;
+
   private record View(Layout layout, Region region) {}
 
   /** {@link #close} closes the region. */
@@ -112,7 +115,7 @@ public final class LayoutRegion implements Region {
           Errno.EINTR, "interrupted while file " + inode + " waits for memory", e);
     }
     try {
-      return growth.makeRoom(tried, full);
+      return growth.makeRoom(tried, full, movedAt);
     } finally {
       growing.unlock();
     }
@@ -126,6 +129,9 @@ public final class LayoutRegion implements Region {
         Instant time = notBefore;
         if (time != null) {
           region.noEarlierThan(time);
+        }
+        if (!layout.primaries().containsAll(view.layout.primaries())) {
+          movedAt = regions.environment().nanos();
         }
         view = new View(layout, region);
         failed.region.close();
@@ -198,7 +204,7 @@ public final class LayoutRegion implements Region {
     private final int length;
     private final long id;
 
-    /** Where the bytes were last sent; null: nowhere yet. All attempts before were in vain. */
+    /** Where the attempt went that is in doubt; null: none is. All before it were in vain. */
     private @Nullable NodeId sentTo;
 
     private long sentAt;
@@ -220,10 +226,30 @@ public final class LayoutRegion implements Region {
         sentAt = regions.environment().nanos();
         elsewhere = home.equals(NodeId.NONE); // another thread has just replaced the view
         RequestProgress.of(RequestProgress.Change.APPEND).attemptingAt(home);
-        made = region.append(source, position, length, id);
+        made = send(region, home);
       }
       homeSeenAt = regions.environment().nanos();
       return made;
+    }
+
+    /**
+     * A full home is asked at once whether it has refused only a repeated call. The file is about
+     * to move, and its next home may not know.
+     */
+    private long send(Region region, NodeId home) {
+      try {
+        return region.append(source, position, length, id);
+      } catch (FsException | PartFailure e) {
+        FsException why = e instanceof PartFailure part ? part.failure() : (FsException) e;
+        if (why.errno() == Errno.ENOSPC) {
+          long made = findEarlier(region, home);
+          if (made >= 0) {
+            return made;
+          }
+          sentTo = null;
+        }
+        throw e;
+      }
     }
 
     /**

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class GrowthFaultsTest extends WorstMoments {
   private static final int HOME_BYTES = 1 << 20;
@@ -101,6 +102,47 @@ class GrowthFaultsTest extends WorstMoments {
 
       assertThat(struck).isTrue();
       assertThat(one.read(first, 0, 4 * PAGE)).hasSize(3 * PAGE / Long.BYTES).endsWith(2);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void aRefusedAppendIsNotInDoubtWhenItsFullHomeRestarts(int copies) {
+    NodeHost home = cluster.add(HOME_BYTES, "dirsync");
+    Program writer = new Program(start(3).get(0));
+    InodeId file = makeFile(home.node(), directory(home.node(), "replicas", "" + copies));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, PAGE, 1, true);
+      fill(home.node());
+      Runnable move = cluster.network.hold(call -> call.request().getHome().hasTakeOver());
+      var append = cluster.runInBackground(() -> writer.write(open, 0, PAGE, 2, true));
+      cluster.pass(Duration.ofMillis(100));
+      assertThat(append).isNotDone();
+
+      home.kill();
+      cluster.startAgain(home);
+      move.run();
+
+      assertThat(cluster.join(append)).isTrue();
+      assertThat(writer.read(open, 0, 3 * PAGE)).hasSize(2 * PAGE / Long.BYTES).endsWith(2);
+    }
+  }
+
+  /** The list of nodes still shows the first home as full. */
+  @Test
+  void aFileSpillsOverToTheHostThatItHasJustLeft() {
+    Program writer = new Program(cluster.add(4 * HOME_BYTES, "dirsync").node());
+    cluster.addAll(1, 6 * HOME_BYTES);
+    InodeId file = makeFile(writer.node, directory(writer.node));
+    try (OpenFile open = open(writer.node, file)) {
+      for (int i = 1; i <= 7; i++) {
+        writer.write(open, 0, HOME_BYTES, i, true);
+        if (i == 4) {
+          cluster.awaitRenewals();
+        }
+      }
+
+      assertThat(writer.read(open, 7 * HOME_BYTES - 8, PAGE)).containsExactly(7);
     }
   }
 
