@@ -77,14 +77,21 @@ public final class LayoutFence {
    * When this returns, nobody reads or changes the region under an older version.
    *
    * @throws FsException ESTALE if another caller has asked for this version first; EBUSY if the
-   *     kernel uses the region, or if an operation does not end
+   *     kernel uses the region, or if an operation does not end; EAGAIN while it changes its home
    */
   void raise(long version) {
-    requireNotPassedThrough();
-    if (!region.slot().raiseLeastLayout(version)) {
-      throw new FsException(Errno.ESTALE, "another host is changing the file's layout");
+    try {
+      requireNotPassedThrough();
+      if (!region.slot().raiseLeastLayout(version)) {
+        throw new FsException(Errno.ESTALE, "another host is changing the file's layout");
+      }
+      enforce(version);
+    } catch (FsException e) {
+      // A move marks the slot as passthrough does.
+      throw e.errno() == Errno.EBUSY && region.lentSlot().isAboutToMove()
+          ? new FsException(Errno.EAGAIN, "the region is about to move", e)
+          : e;
     }
-    enforce(version);
   }
 
   /** As {@link #raise}, for a version that the layout has reached. Any caller may repeat it. */

@@ -128,6 +128,30 @@ class GrowthFaultsTest extends WorstMoments {
     }
   }
 
+  /** A move marks the slot as passthrough does, which would end a spill-over with ENOSPC. */
+  @Test
+  void theFenceOfASpillOverWaitsForAChangeOfTheHome() {
+    NodeHost.Node node = start(2).get(0);
+    NodeHost home = cluster.nodes.get(0);
+    InodeId file = makeFile(node, directory(node, "replicas", "2"));
+    try (OpenFile open = open(node, file)) {
+      new Program(node).write(open, 0, PAGE, 1, true);
+      Runnable commit =
+          cluster.network.hold(call -> call.request().getOperation().hasChangeLayout());
+      var move =
+          cluster.runInBackground(
+              () -> node.core().home().regions().move(file, home.id(), cluster.nodes.get(1).id()));
+      cluster.await(() -> home.lent().find(file).slot().isDirect(), () -> "it does not move");
+      long next = cluster.consensus.layoutOf(file).version() + 1;
+
+      assertThatThrownBy(() -> home.lent().fence(file, home.id(), next))
+          .hasMessageContaining("EAGAIN");
+
+      commit.run();
+      assertThat(cluster.join(move)).isTrue();
+    }
+  }
+
   /** The list of nodes still shows the first home as full. */
   @Test
   void aFileSpillsOverToTheHostThatItHasJustLeft() {
