@@ -190,6 +190,7 @@ public final class NodeCore {
     HomeHandler calls =
         lifetimes.add("home calls", new HomeHandler(lent, copied, replicator, leases));
     calls.answerCacheBy(sealed.calls());
+    replicator.inventory().findUnreported();
     dispatcher.connectHome(calls);
     replicator.recover();
     home = new Home(replicator, backups, calls, regions, quotas, origins, sealed);

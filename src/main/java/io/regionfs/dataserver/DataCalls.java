@@ -143,7 +143,8 @@ final class DataCalls {
     InodeId inode = new InodeId(call.getInode());
     switch (call.getCallCase()) {
       case ATTACH -> {
-        boolean mayBeNew = call.getAttach().getMayBeNew();
+        boolean mayBeNew =
+            call.getAttach().getMayBeNew() && !memory.lostUnreported().contains(inode);
         long version = call.hasLayoutVersion() ? call.getLayoutVersion() : Regions.ANY_LAYOUT;
         LentRegion region = mayBeNew ? memory.findOrMake(inode, version) : find(call);
         region.changes().requireHome(); // a process that was stopped has not marked its slots yet

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,6 +62,20 @@ public final class Inventory implements AutoCloseable {
     this.self = hosts.homes().self();
   }
 
+  /** Finds {@link LentMemory#lostUnreported}. To be called before other hosts are served. */
+  public void findUnreported() {
+    if (memory.directory().isNew()) {
+      logged(
+          () ->
+              forEachListed(
+                  (inode, listed) -> {
+                    if (listed.getUnreported() && !memory.directory().covers(inode)) {
+                      memory.lostUnreported().add(inode);
+                    }
+                  }));
+    }
+  }
+
   /** Takes the first inventory. To be called once, after {@link Replicator#recover}. */
   public void take() {
     takeAndReport();
@@ -82,6 +97,7 @@ public final class Inventory implements AutoCloseable {
       Map<InodeId, FileLayout> found = compare();
       changed = !found.equals(lost);
       lost = found;
+      memory.lostUnreported().retainAll(found.keySet());
       if (found.isEmpty()) {
         return;
       }
@@ -99,18 +115,22 @@ public final class Inventory implements AutoCloseable {
 
   private Map<InodeId, FileLayout> compare() {
     Map<InodeId, FileLayout> found = new ConcurrentHashMap<>();
+    forEachListed((inode, listed) -> compare(inode, listed, found));
+    return found;
+  }
+
+  private void forEachListed(BiConsumer<InodeId, FileLayout> action) {
     long after = 0;
     do {
       FileGroups page = hosts.homes().filesHere(after);
       memory.directory().coverInodesAfter(page.getLastInode());
       for (FileGroup group : page.getGroupsList()) {
         for (long inode : group.getInodesList()) {
-          compare(new InodeId(inode), group.getLayout(), found);
+          action.accept(new InodeId(inode), group.getLayout());
         }
       }
       after = page.getNext();
     } while (after != 0);
-    return found;
   }
 
   private void compare(InodeId inode, FileLayout listed, Map<InodeId, FileLayout> found) {

@@ -81,6 +81,8 @@ public final class LentMemory implements Regions {
    */
   private final Set<InodeId> ended = ConcurrentHashMap.newKeySet();
 
+  private final Set<InodeId> lostUnreported = ConcurrentHashMap.newKeySet();
+
   /** Regions whose files programs went on using after the former process had ended. */
   private final Set<InodeId> stillUsed = new HashSet<>();
 
@@ -470,6 +472,14 @@ public final class LentMemory implements Regions {
   /** Whether this host has a region or a copy of the file. */
   public boolean hasBytesOf(InodeId inode) {
     return held.underLock(() -> held.has(inode) || regions.containsKey(inode));
+  }
+
+  /**
+   * The files that had writers, but no size at the service, when this memory began. A first writer
+   * that is late must not make their regions: a second one may have written to the former memory.
+   */
+  public Set<InodeId> lostUnreported() {
+    return lostUnreported;
   }
 
   /** To be asked only for a file of this home. Its writer may have ended before it came here. */

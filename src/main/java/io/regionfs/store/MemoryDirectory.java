@@ -118,6 +118,11 @@ public final class MemoryDirectory implements AutoCloseable {
     }
   }
 
+  /** Whether this memory has never been compared with the files that the service lists here. */
+  public boolean isNew() {
+    return coveredAfter == NOTHING_COVERED;
+  }
+
   /** Whether a file of this home that has no region here has never had one. */
   public boolean covers(InodeId inode) {
     return inode.value() > coveredAfter;

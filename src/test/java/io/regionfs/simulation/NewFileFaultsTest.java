@@ -196,6 +196,40 @@ class NewFileFaultsTest extends WorstMoments {
     assertThat(home.files().attributes(file).size()).isEqualTo(8);
   }
 
+  /** No size has reached the service, so only the home knows that bytes may be lost. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aFirstOpenFailsIfItsHomeLosesPowerMeanwhile(boolean written) {
+    Program late = new Program(start(2).get(1));
+    NodeHost home = cluster.nodes.get(0);
+    InodeId file = makeFile(home.node(), InodeId.ROOT);
+    Runnable deliver = cluster.network.drop(call -> call.request().getHome().hasAttach());
+    var failure =
+        cluster.inBackground(
+            () -> catchThrowableOfType(FsException.class, () -> open(late.node, file).close()));
+    cluster.pass(Duration.ofSeconds(1));
+    if (written) {
+      new Program(home.node()).write(open(home.node(), file), 0, 8, 1, false);
+    }
+    home.kill();
+    home.loseMemory();
+    deliver.run();
+
+    cluster.startAgain(home);
+
+    assertThat(cluster.join(failure)).hasMessageContaining("EIO");
+    cluster.pass(Duration.ofSeconds(20));
+    try (OpenFile open = open(late.node, file)) {
+      if (written) {
+        assertThat(catchThrowableOfType(FsException.class, () -> late.read(open, 0, 8)))
+            .hasMessageContaining("EIO");
+      } else {
+        late.write(open, 0, 8, 2, true);
+        assertThat(late.read(open, 0, 16)).containsExactly(2);
+      }
+    }
+  }
+
   @Test
   void aFileWithCopiesThatIsRemovedWhileItIsMadeLeavesNothing() throws InterruptedException {
     List<NodeHost.Node> nodes = start(2);
