@@ -73,6 +73,7 @@ class ShortOfRoomTest extends DelegationScript {
   void readersDoNotUseTheReserveAndKeepTheirFiles() {
     cluster.consensus.setRoom(Room.RESERVE);
     other.metadata().list(directory, 0);
+    cluster.awaitRenewals(); // an open that overlaps the directory's return has to enter the log
     long before = commands();
     other.metadata().open(file, false);
     other.metadata().closeAll(List.of(new Metadata.Closing(file, null)));

@@ -75,7 +75,9 @@ class RepeatedWritesTest extends WorstMoments {
       Predicate<Network.Call> question =
           call -> call.to().equals(second.name) && call.request().getHome().hasFindAppend();
       List<Network.Call> asked = cluster.network.record(question);
-      Runnable deliver = cluster.network.drop(question);
+      // A new backup would keep the append's id over the restart.
+      Runnable deliver =
+          cluster.network.drop(question.or(call -> call.request().getHome().hasMakeCopy()));
       CompletableFuture<FsException> failure =
           cluster.inBackground(
               () ->
