@@ -56,6 +56,11 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
   }
 
   @Override
+  public boolean isAliveNow(NodeId node) {
+    return metadata.nodes().stream().anyMatch(one -> one.id().equals(node) && one.alive());
+  }
+
+  @Override
   public long lease() {
     return membership.isLeaseHeld() ? membership.lostLeases() : -1;
   }

@@ -7,6 +7,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.HomeReply;
@@ -37,12 +38,12 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  * from       to         when
- * orphan     backup     the layout has it in sync, and names its primary
+ * orphan     backup     the layout names its primary
  * backup     candidate  its primary has ended, has lost the part, or hands it over
  * candidate  backup     the service has refused, or has it in sync with another primary
  * candidate  primary    the layout names this host
  * pending    as above   its writer has added the new part to the layout, or was fenced after 60 s
- * any        dropped    the file is gone, or the layout does not have this host in sync
+ * any        dropped    the file is gone, or this host is not in sync and no primary may list it
  * </pre>
  *
  * An orphan's primary is not known: a former process has left it, or it was a primary. A candidate
@@ -53,6 +54,13 @@ final class Failover implements AutoCloseable {
 
   /** After this time, the writer that has begun a pending replica is taken for dead. */
   private static final long PENDING_NANOS = TimeUnit.SECONDS.toNanos(60);
+
+  /** What becomes of a backup that the layout does not have in sync. */
+  private enum IfUnlisted {
+    DROP,
+    /** Its primary may have filled it, and be about to tell the service. */
+    ASK_PRIMARY
+  }
 
   private final LentMemory memory;
   private final BackupReplicas held;
@@ -233,7 +241,7 @@ final class Failover implements AutoCloseable {
           if (backup.equals(held.all().get(inode))
               && !held.isCandidate(inode)
               && !replicator.incoming().isHeldBack(inode, backup.number())) {
-            findRole(inode, backup, homes::attributes, null);
+            findRole(inode, backup, homes::attributes, IfUnlisted.DROP, null);
           }
         });
   }
@@ -265,7 +273,8 @@ final class Failover implements AutoCloseable {
       } catch (FsException e) {
         failure = e;
       }
-      if (!findRole(inode, backup, stat == null ? steps::fence : homes::attributes, stat)) {
+      if (!findRole(
+          inode, backup, stat == null ? steps::fence : homes::attributes, IfUnlisted.DROP, stat)) {
         throw failure;
       }
     } finally {
@@ -284,6 +293,7 @@ final class Failover implements AutoCloseable {
       InodeId inode,
       Held backup,
       Function<InodeId, Attributes> ask,
+      IfUnlisted ifUnlisted,
       @Nullable RegionStat handedOver) {
     Attributes file;
     try {
@@ -299,9 +309,33 @@ final class Failover implements AutoCloseable {
         return promote(file, backup, handedOver);
       }
       case IN_SYNC -> held.assignTo(inode, backup, steps.ownPart(file.layout()).primary());
-      case SYNCING, NONE -> held.drop(inode, backup);
+      case SYNCING, NONE -> {
+        NodeId primary = primaryOfUnlisted(file.layout());
+        if (ifUnlisted == IfUnlisted.ASK_PRIMARY && mayList(primary, backup)) {
+          held.assignTo(inode, backup, primary);
+          asker.runWithin(Replicator.PERIOD);
+        } else {
+          held.drop(inode, backup);
+        }
+      }
     }
     return false;
+  }
+
+  /** Only the home fills a backup that the layout does not mention. */
+  private NodeId primaryOfUnlisted(Layout layout) {
+    return layout.partOf(homes.self()) < 0 ? layout.home() : steps.ownPart(layout).primary();
+  }
+
+  /**
+   * An orphan is left even to a primary that has ended: {@link #replace} fences that one first. A
+   * host from before layouts would never say that it does not use the backup.
+   */
+  private boolean mayList(NodeId primary, Held backup) {
+    return !primary.equals(NodeId.NONE)
+        && homes.node(primary).knowsLayouts()
+        && (backup.home().equals(NodeId.NONE)
+            || (backup.home().equals(primary) && homes.isAliveNow(primary)));
   }
 
   /**
@@ -340,15 +374,15 @@ final class Failover implements AutoCloseable {
             return;
           }
           if (backup.pendingVersion() != 0) {
-            if (findRole(inode, backup, id -> afterWriterOf(backup, id), null)) {
+            if (findRole(inode, backup, id -> afterWriterOf(backup, id), IfUnlisted.DROP, null)) {
               memory.reportUse(memory.find(inode)); // before the former hosts free these bytes
             }
-          } else if (held.isCandidate(inode)) {
-            findRole(inode, backup, steps::fence, null); // an answer was lost
+          } else if (held.isCandidate(inode)) { // an answer was lost
+            findRole(inode, backup, steps::fence, IfUnlisted.ASK_PRIMARY, null);
           } else if (replicator.incoming().isHeldBack(inode, backup.number())) {
             LOG.trace("the journal that made the backup of region {} is still here", inode);
           } else if (backup.home().equals(NodeId.NONE)) {
-            findRole(inode, backup, homes::attributes, null);
+            findRole(inode, backup, homes::attributes, IfUnlisted.ASK_PRIMARY, null);
           } else if (held.becomeCandidate(inode, backup)) {
             replace(inode, backup, lost);
           }
@@ -362,7 +396,9 @@ final class Failover implements AutoCloseable {
     } catch (FsException e) {
       switch (e.errno()) {
         // This host is the primary if the answer to an earlier request was lost.
-        case ESTALE, ENOENT -> findRole(inode, backup, steps::fence, null);
+        case ESTALE, ENOENT ->
+            findRole(
+                inode, backup, steps::fence, lost ? IfUnlisted.DROP : IfUnlisted.ASK_PRIMARY, null);
         case EBUSY, ENXIO -> held.endCandidacy(inode);
         default -> LOG.debug("whose region {} is will be known soon", inode);
       }

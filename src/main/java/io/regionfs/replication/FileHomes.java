@@ -29,8 +29,11 @@ public interface FileHomes {
   /** Has those of the files that this host has lost evicted that may be. */
   void evictLost(List<InodeId> files);
 
-  /** Whether a node's lease is valid. */
+  /** Whether a node's lease is valid, as far as this host has heard. */
   boolean isAlive(NodeId node);
+
+  /** As {@link #isAlive}, but waits for the service's answer. */
+  boolean isAliveNow(NodeId node);
 
   ClusterNode node(NodeId node);
 

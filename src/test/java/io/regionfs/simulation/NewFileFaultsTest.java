@@ -283,6 +283,26 @@ class NewFileFaultsTest extends WorstMoments {
     assertThat(cluster.consensus.layoutOf(files.get(0)).part(0).inSync()).isEmpty();
   }
 
+  @Test
+  void aRestartedHostKeepsACopyThatIsAboutToBeListed() {
+    List<InodeId> files = new ArrayList<>();
+    makeFileWithACopy(
+        top -> {
+          NodeHost backup = cluster.nodes.get(1);
+          files.add(backup.files().inodeOf(top, NAME));
+          backup.kill();
+          cluster.startAgain(backup);
+          cluster.pass(Duration.ofSeconds(1));
+        });
+    cluster.nodes.get(0).kill();
+
+    Program survivor = new Program(cluster.nodes.get(1).node());
+    try (OpenFile open = open(survivor.node, files.get(0))) {
+      survivor.write(open, 0, 8, 1, false);
+      assertThat(survivor.read(open, 0, 8)).containsExactly(1);
+    }
+  }
+
   /**
    * @param meanwhile gets the directory, just before the service hears that the copy is in sync
    */
