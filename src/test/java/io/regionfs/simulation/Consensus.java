@@ -39,6 +39,11 @@ public final class Consensus {
     NONE
   }
 
+  /** Hears of each command that changes a layout, as it is committed. It must not wait. */
+  interface LayoutListener {
+    void changed(InodeId file, Layout before);
+  }
+
   private static final Duration TICK = Duration.ofMillis(100);
   private static final Duration ELECTION = Duration.ofSeconds(1);
 
@@ -55,6 +60,7 @@ public final class Consensus {
 
   private final Replica observer = new Replica();
   private Room room = Room.PLENTY;
+  private LayoutListener layouts = (file, before) -> {};
   private int observed;
   private long term;
 
@@ -89,6 +95,21 @@ public final class Consensus {
 
   public void setRoom(Room left) {
     room = left;
+  }
+
+  void watchLayouts(LayoutListener listener) {
+    layouts = listener;
+  }
+
+  private void append(Command command) {
+    if (!command.getOperation().hasChangeLayout()) {
+      committed.add(command);
+      return;
+    }
+    InodeId file = new InodeId(command.getOperation().getChangeLayout().getInode());
+    Layout before = layoutOf(file);
+    committed.add(command);
+    layouts.changed(file, before);
   }
 
   /** The commands that are committed so far. */
@@ -245,7 +266,7 @@ public final class Consensus {
       for (int i = 0; i < count && known.term() == term; i++) {
         Proposal next = proposals.remove();
         outcomes.put(committed.size(), next.outcome);
-        committed.add(next.command);
+        append(next.command);
       }
     }
 

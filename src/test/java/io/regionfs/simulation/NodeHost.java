@@ -180,6 +180,10 @@ public final class NodeHost extends Host {
     kill();
   }
 
+  boolean hasLostMemory() {
+    return boots > 0;
+  }
+
   /** For a host whose node is dead: the next one finds no memory. */
   public void loseMemory() {
     boots++;

@@ -36,6 +36,7 @@ final class Simulation {
     features = Features.of(scheduler);
     faults = new Faults(cluster);
     cluster.network.delayRepeatedRefusals();
+    cluster.consensus.watchLayouts(new ListedCopies(cluster));
     programs = new Programs(cluster, features, faults);
     // A node can die before its backups have a change. The histories tell if that call had
     // returned.
