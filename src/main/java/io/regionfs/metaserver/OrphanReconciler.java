@@ -99,8 +99,9 @@ final class OrphanReconciler implements Passes.Work {
     passes.soon();
   }
 
-  /** Called when a command was applied. */
+  /** Called when a command was applied. Those of a journal count like any other. */
   void applied(Operation operation) {
+    operation.getDelegated().getCommandsList().forEach(command -> applied(command.getOperation()));
     boolean opened = operation.hasOpen() && operation.getOpen().getInode() == watched;
     if (opened || operation.hasDelegated() || operation.hasMoveFile()) {
       watched = 0;

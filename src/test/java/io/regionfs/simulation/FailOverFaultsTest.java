@@ -7,7 +7,6 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
-import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.replication.IncomingReplicas;
 import java.time.Duration;
@@ -31,13 +30,7 @@ class FailOverFaultsTest extends WorstMoments {
       new Program(home.node()).write(open, 0, 8, 1, false);
     }
     Programs.setAttribute(home.node(), file, "replicas", "2");
-    cluster.eventually(
-        () -> {
-          Name name = Name.of("made at " + cluster.scheduler.now());
-          boolean delegated = cluster.consensus.holderOf(file).equals(holder.id());
-          var unused = holder.files().makeFile(top, name, 0666, Program.CALLER);
-          assertThat(delegated).isTrue();
-        });
+    awaitDelegation(holder, top, file);
     cluster.nodes.forEach(NodeHost::kill);
     cluster.pass(Duration.ofSeconds(15));
 

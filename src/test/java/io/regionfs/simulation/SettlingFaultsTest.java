@@ -29,6 +29,25 @@ class SettlingFaultsTest extends WorstMoments {
     }
   }
 
+  @Test
+  void aFileIsSettledIfItsCloseWithoutASizeComesInAJournal() {
+    Program home = new Program(start(1).get(0));
+    NodeHost holder = cluster.add(AMPLE_BYTES);
+    InodeId top = directory(home.node);
+    InodeId file = makeFile(home.node, top);
+    try (OpenFile open = open(home.node, file)) {
+      home.write(open, 0, 8, 1, false);
+    }
+    cluster.pass(Duration.ofSeconds(5));
+    awaitDelegation(holder, top, file);
+
+    var unused = holder.metadata().open(file, true);
+    var unusedRemoval = holder.metadata().close(file, null);
+    assertThat(cluster.consensus.holderOf(file)).isEqualTo(holder.id());
+
+    cluster.eventually(() -> assertThat(home.node.metadata().attributes(file).atHome()).isFalse());
+  }
+
   @ParameterizedTest
   @ValueSource(ints = {0, 1})
   void aFileIsNeitherSettledNorSealedWhileAHostWithoutALeaseWritesIt(int home) {

@@ -1,5 +1,7 @@
 package io.regionfs.simulation;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -46,6 +48,17 @@ abstract class WorstMoments {
 
   static OpenFile open(NodeHost.Node node, InodeId file) {
     return node.files().open(file, Program.O_RDWR, Program.CALLER);
+  }
+
+  /** Makes files in a directory until another file there is delegated to the host. */
+  void awaitDelegation(NodeHost holder, InodeId top, InodeId file) {
+    cluster.eventually(
+        () -> {
+          Name name = Name.of("made at " + cluster.scheduler.now());
+          boolean delegated = cluster.consensus.holderOf(file).equals(holder.id());
+          var unused = holder.files().makeFile(top, name, 0666, Program.CALLER);
+          assertThat(delegated).isTrue();
+        });
   }
 
   /** Returns when the host's lease has ended. The result ends the cut. */
