@@ -296,7 +296,29 @@ public final class ClusterRegions implements Regions {
           at(host).keepCopies(inode, host, wanted);
           return true;
         };
-    var unused = follow(inode, known, now -> atPrimaries(now, keep));
+    var unused = follow(inode, known, now -> tellPrimaries(now, keep));
+  }
+
+  /**
+   * Goes on after a host that is away. That one asks the service when it returns; others do not.
+   */
+  private static boolean tellPrimaries(Layout layout, Function<NodeId, Boolean> call) {
+    PartFailure first = null;
+    for (int part = 0; part < layout.parts().size(); part++) {
+      NodeId host = layout.part(part).primary();
+      try {
+        var unused = PartFailure.at(part, () -> call.apply(host));
+      } catch (PartFailure e) {
+        if (e.failure().errno() != Errno.EIO) {
+          throw e;
+        }
+        first = first == null ? e : first;
+      }
+    }
+    if (first != null) {
+      throw first;
+    }
+    return true;
   }
 
   private static <T> List<T> atPrimaries(Layout layout, Function<NodeId, T> call) {

@@ -201,6 +201,30 @@ class FailOverFaultsTest extends WorstMoments {
     }
   }
 
+  @Test
+  void allPartsGetTheCopiesThatWereAskedForWhileTheHomeWasAway() {
+    List<NodeHost.Node> nodes = start(4);
+    NodeHost.Node home = nodes.get(0);
+    InodeId file = makeFile(home, directory(home, "stripe", "2x64K"));
+    try (OpenFile open = open(home, file)) {
+      new Program(home).write(open, 64 << 10, 8, 1, false);
+    }
+    Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
+
+    assertThat(
+            catchThrowableOfType(
+                FsException.class,
+                () -> Programs.setAttribute(nodes.get(3), file, "replicas", "2")))
+        .hasMessageContaining("EIO");
+    reconnect.run();
+
+    cluster.eventually(
+        () ->
+            assertThat(cluster.consensus.layoutOf(file).parts())
+                .hasSize(2)
+                .allMatch(part -> part.inSync().size() == 1));
+  }
+
   private static boolean changesLayout(Network.Call call, NodeHost host) {
     return call.from().equals(host.name) && call.request().getOperation().hasChangeLayout();
   }
