@@ -186,7 +186,12 @@ public final class Node implements ServingProcess {
         options.ownsCluster() ? List.of(ports.calls().address()) : options.metadata();
     NodeCore.Setup setup =
         new NodeCore.Setup(
-            options.flags(), directory.options(), ports.memory().address(), replicas, state.key());
+            options.flags(),
+            directory.options(),
+            ports.memory().address(),
+            replicas,
+            state.key(),
+            state.isNew());
     core = new NodeCore(session, dispatcher, setup);
     LentMemory lent = core.openMemory(records, directory.base());
     lifetimes.add("fate of the memory", () -> settle(directory, lent, state));

@@ -70,13 +70,15 @@ public final class NodeCore {
    * @param address where this host's fabric listens
    * @param replicas of the metadata service
    * @param key what identifies the node over all its processes
+   * @param isNew whether this is the first of them
    */
   public record Setup(
       MountFlags flags,
       LentMemoryOptions memory,
       InetSocketAddress address,
       List<InetSocketAddress> replicas,
-      long key) {}
+      long key,
+      boolean isNew) {}
 
   /** What serves the regions of this host, and finds those of the others. */
   public record Home(
@@ -134,6 +136,9 @@ public final class NodeCore {
         lifetimes.add(
             "lent memory",
             LentMemory.open(environment, setup.memory, fabric, setup.address, remote::newBuffer));
+    if (setup.isNew) { // files that come here may have numbers that were given out earlier
+      lent.directory().coverInodesAfter(0);
+    }
     records.keepAppendsIn(base);
     lent.recordAppendsIn(records.appends());
     lent.recordDrainIn(records);

@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * of the regions are in the directory itself, or in a tmpfs that is mounted below it.
  *
  * <p>The lock file is empty, or holds an inode number (8 bytes). The directory <em>covers</em> the
- * larger numbers: these files were created after it, and it has lost nothing since.
+ * larger numbers: these files had no bytes at this node before it, and it has lost nothing since.
  */
 public final class MemoryDirectory implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MemoryDirectory.class);
@@ -105,7 +105,7 @@ public final class MemoryDirectory implements AutoCloseable {
   /**
    * Does nothing if the directory covers files already.
    *
-   * @param last the largest inode number that the metadata service has given out
+   * @param last the largest inode number of which this node may have had bytes before
    */
   public void coverInodesAfter(long last) {
     if (coveredAfter == NOTHING_COVERED) {

@@ -56,6 +56,7 @@ public final class NodeHost extends Host {
   private Consumer<Node> programs = node -> {};
   private @Nullable Node node;
   private int boots;
+  private boolean hasStarted;
 
   NodeHost(SimulatedCluster cluster, int number, long memoryBytes, MountFlags flags) {
     super(cluster.scheduler, "node" + number, 8000 + 2 * number);
@@ -123,6 +124,8 @@ public final class NodeHost extends Host {
   }
 
   private NodeCore open(SimulatedProcess started) throws IOException {
+    boolean isNew = !hasStarted;
+    hasStarted = true;
     Lifetimes lifetimes = started.lifetimes;
     Transports transports = cluster.transportsOf(started, flags.timeout());
     RpcDispatcher dispatcher = new RpcDispatcher(false, flags.readOnlyHost());
@@ -149,7 +152,9 @@ public final class NodeHost extends Host {
     LentMemoryOptions options = new LentMemoryOptions(memory(), memoryBytes, PIN_BUDGET_BYTES);
     NodeCore core =
         new NodeCore(
-            session, dispatcher, new NodeCore.Setup(flags, options, data, cluster.service(), key));
+            session,
+            dispatcher,
+            new NodeCore.Setup(flags, options, data, cluster.service(), key, isNew));
     LentMemory lent = core.openMemory(records, base());
     core.openHome();
     core.openFiles(false);

@@ -48,6 +48,26 @@ class SettlingFaultsTest extends WorstMoments {
     cluster.eventually(() -> assertThat(home.node.metadata().attributes(file).atHome()).isFalse());
   }
 
+  /** The file's number is from a range that its maker got before the home joined. */
+  @Test
+  void aNewHostHasNotLostAFileWhoseFirstWriterNeverReachedIt() {
+    NodeHost maker = cluster.add(AMPLE_BYTES);
+    InodeId top = directory(maker.node());
+    awaitDelegation(maker, top, top);
+    NodeHost home = cluster.add(AMPLE_BYTES, "dirsync");
+    Programs.setAttribute(maker.node(), top, "home", home.name);
+    awaitDelegation(maker, top, top);
+    InodeId file = makeFile(maker.node(), top);
+
+    var unused = maker.metadata().open(file, true);
+    maker.kill();
+    cluster.startAgain(maker);
+
+    try (OpenFile open = open(maker.node(), file)) {
+      assertThat(new Program(maker.node()).read(open, 0, 8)).isEmpty();
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(ints = {0, 1})
   void aFileIsNeitherSettledNorSealedWhileAHostWithoutALeaseWritesIt(int home) {

@@ -50,7 +50,7 @@ abstract class WorstMoments {
     return node.files().open(file, Program.O_RDWR, Program.CALLER);
   }
 
-  /** Makes files in a directory until another file there is delegated to the host. */
+  /** Makes files in a directory until it, or another file there, is delegated to the host. */
   void awaitDelegation(NodeHost holder, InodeId top, InodeId file) {
     cluster.eventually(
         () -> {

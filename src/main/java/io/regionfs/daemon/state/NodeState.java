@@ -18,12 +18,14 @@ import java.util.Optional;
 public final class NodeState {
   private final Path directory;
   private final String giveUp;
+  private final boolean isNew;
   private Identity identity;
 
-  private NodeState(Path directory, String giveUp, Identity identity) {
+  private NodeState(Path directory, String giveUp, Identity identity, boolean isNew) {
     this.directory = directory;
     this.giveUp = giveUp;
     this.identity = identity;
+    this.isNew = isNew;
   }
 
   /**
@@ -40,16 +42,17 @@ public final class NodeState {
     Discarding.finish(directory);
     Identity found = Identity.find(directory, "restore it; " + giveUp);
     boolean isNew = found == null;
-    NodeState state = new NodeState(directory, giveUp, found == null ? Identity.random() : found);
-    state.checkNames(options.ownsCluster(), isNew, memory);
-    state.checkMemory(isNew, memory);
+    NodeState state =
+        new NodeState(directory, giveUp, found == null ? Identity.random() : found, isNew);
+    state.checkNames(options.ownsCluster(), memory);
+    state.checkMemory(memory);
     if (isNew) {
       state.identity.keep(directory);
     }
     return state;
   }
 
-  private void checkNames(boolean wanted, boolean isNew, Path memory) throws IOException {
+  private void checkNames(boolean wanted, Path memory) throws IOException {
     Path names = directory.resolve(KeptFiles.METADATA);
     boolean there = Files.exists(names.resolve(ReplicaIdentity.FILE));
     if (isNew && there) {
@@ -83,7 +86,7 @@ public final class NodeState {
     }
   }
 
-  private void checkMemory(boolean isNew, Path memory) throws IOException {
+  private void checkMemory(Path memory) throws IOException {
     if (isNew && LentFiles.count(memory) > 0) {
       KeptFiles.noteOfKilled(directory, memory); // so that --discard finds it
       throw missing(
@@ -108,6 +111,11 @@ public final class NodeState {
   private IOException missing(Path part, String what, String beside) {
     return new IOException(
         part + " is missing (" + what + "), but not " + beside + ": restore it; " + giveUp);
+  }
+
+  /** Whether this process has made the identity, so that no file has ever been at the node. */
+  public boolean isNew() {
+    return isNew;
   }
 
   public long key() {
