@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * filled     doubted    its host has ended or says that it has lost it, or the layout omits it
  * refilling  filled     all bytes were copied again
  * doubted    filled     the primary has reached it again
+ * filled     given up   the layout omits it, and the lease under which it was made is over
  * any        given up   a change has failed, or it is not wanted; its host drops it when the
  *                       service knows that it is not in sync
  * </pre>
@@ -35,6 +36,7 @@ public final class Backup {
   private final long number;
   private final Region region;
   private final long stripeBytes;
+  private final long madeUnder;
   private volatile boolean inSync;
   private volatile boolean filled;
   private volatile long copiedBytes;
@@ -55,8 +57,11 @@ public final class Backup {
   /**
    * @param number tells the backup from others of the same region at the same host
    * @param stripeBytes as in the layout. No memory is asked for ahead in the stripes of other parts
+   * @param madeUnder {@link FileHomes#lease} from before the backup was made; {@link
+   *     PrimaryReplica#UNKNOWN_LEASE} if it is listed already
    */
-  Backup(NodeId host, long number, Region region, long stripeBytes) {
+  Backup(NodeId host, long number, Region region, long stripeBytes, long madeUnder) {
+    this.madeUnder = madeUnder;
     this.stripeBytes = stripeBytes;
     region.writesInPiecesOf(stripeBytes);
     this.host = host;
@@ -74,6 +79,10 @@ public final class Backup {
 
   Region region() {
     return region;
+  }
+
+  long madeUnder() {
+    return madeUnder;
   }
 
   boolean isInSync() {
@@ -178,7 +187,7 @@ public final class Backup {
 
   /** The same backup, with the number that it has now. */
   Backup as(long now, Region reached) {
-    Backup other = new Backup(host, now, reached, stripeBytes);
+    Backup other = new Backup(host, now, reached, stripeBytes, madeUnder);
     other.inSync = inSync;
     return other;
   }

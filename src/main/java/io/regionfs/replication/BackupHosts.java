@@ -102,11 +102,11 @@ final class BackupHosts implements AutoCloseable {
 
   /** Begins an empty backup at another host. */
   @SuppressWarnings("MustBeClosedChecker") // closed when the backup is given up
-  Backup make(InodeId inode, NodeId host, long stripeBytes) {
+  Backup make(InodeId inode, NodeId host, long stripeBytes, long lease) {
     long number = newNumber();
     others.makeCopy(inode, host, number, homes.self());
     used.add(host);
-    return new Backup(host, number, others.openCopy(inode, host, number), stripeBytes);
+    return new Backup(host, number, others.openCopy(inode, host, number), stripeBytes, lease);
   }
 
   /** A backup of a former primary, and what its host says about it. */
@@ -118,7 +118,13 @@ final class BackupHosts implements AutoCloseable {
     long number = newNumber();
     AdoptCopy ask = AdoptCopy.newBuilder().setHome(homes.self().value()).setSize(size).build();
     CopyAdopted state = others.adoptCopy(inode, host, number, ask);
-    Backup backup = new Backup(host, number, others.openCopy(inode, host, number), stripeBytes);
+    Backup backup =
+        new Backup(
+            host,
+            number,
+            others.openCopy(inode, host, number),
+            stripeBytes,
+            PrimaryReplica.UNKNOWN_LEASE);
     backup.inherit();
     used.add(host);
     return new Adopted(backup, state);

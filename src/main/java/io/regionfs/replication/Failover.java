@@ -41,6 +41,7 @@ import org.slf4j.LoggerFactory;
  * orphan     backup     the layout names its primary
  * backup     candidate  its primary has ended, has lost the part, or hands it over
  * candidate  backup     the service has refused, or has it in sync with another primary
+ * candidate  backup     it is not in sync, and its primary is alive and may still list it
  * candidate  primary    the layout names this host
  * pending    as above   its writer has added the new part to the layout, or was fenced after 60 s
  * any        dropped    the file is gone, or this host is not in sync and no primary may list it
@@ -334,8 +335,17 @@ final class Failover implements AutoCloseable {
   private boolean mayList(NodeId primary, Held backup) {
     return !primary.equals(NodeId.NONE)
         && homes.node(primary).knowsLayouts()
-        && (backup.home().equals(NodeId.NONE)
-            || (backup.home().equals(primary) && homes.isAliveNow(primary)));
+        && (backup.home().equals(NodeId.NONE) || backup.home().equals(primary));
+  }
+
+  /**
+   * Ends a candidacy. The end of the primary's lease must be known before the fence: only then can
+   * no command {@linkplain LayoutSteps#setBackups list the backup} after it.
+   */
+  private void fenceAndFindRole(InodeId inode, Held backup, boolean lost) {
+    boolean ended =
+        lost || (!backup.home().equals(NodeId.NONE) && !homes.isAliveNow(backup.home()));
+    findRole(inode, backup, steps::fence, ended ? IfUnlisted.DROP : IfUnlisted.ASK_PRIMARY, null);
   }
 
   /**
@@ -378,7 +388,7 @@ final class Failover implements AutoCloseable {
               memory.reportUse(memory.find(inode)); // before the former hosts free these bytes
             }
           } else if (held.isCandidate(inode)) { // an answer was lost
-            findRole(inode, backup, steps::fence, IfUnlisted.ASK_PRIMARY, null);
+            fenceAndFindRole(inode, backup, false);
           } else if (replicator.incoming().isHeldBack(inode, backup.number())) {
             LOG.trace("the journal that made the backup of region {} is still here", inode);
           } else if (backup.home().equals(NodeId.NONE)) {
@@ -396,9 +406,7 @@ final class Failover implements AutoCloseable {
     } catch (FsException e) {
       switch (e.errno()) {
         // This host is the primary if the answer to an earlier request was lost.
-        case ESTALE, ENOENT ->
-            findRole(
-                inode, backup, steps::fence, lost ? IfUnlisted.DROP : IfUnlisted.ASK_PRIMARY, null);
+        case ESTALE, ENOENT -> fenceAndFindRole(inode, backup, lost);
         case EBUSY, ENXIO -> held.endCandidacy(inode);
         default -> LOG.debug("whose region {} is will be known soon", inode);
       }

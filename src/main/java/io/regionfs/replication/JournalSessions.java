@@ -176,7 +176,7 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
         JournaledBackup backup =
             new JournaledBackup(
                 environment, region.slot(), file.mtime(), writer, opener(file.inode(), writer));
-        backups.add(new Backup(writer.host(), id, backup, 0));
+        backups.add(new Backup(writer.host(), id, backup, 0, PrimaryReplica.UNKNOWN_LEASE));
       }
       replicator.beginInSync(region, file, backups);
     }

@@ -51,13 +51,17 @@ record LayoutSteps(FileHomes homes) {
   /**
    * The primary says which backups are in sync, and drops all that it does not have any more.
    *
+   * <p>A backup becomes listed only during the lease under which it was made. After that lease, its
+   * host may raise the version and drop it.
+   *
    * @param backups all that it has, in sync or not
+   * @return the hosts that the layout has in sync now
    * @throws NotPrimaryException instead of ESTALE. This step is a part of a program's change, which
    *     is then repeated at the new primary.
    */
-  void setBackups(InodeId inode, List<NodeId> inSync, List<NodeId> backups) {
-    long lease = homes.lease();
-    var unused =
+  List<NodeId> setBackups(InodeId inode, List<Backup> backups) {
+    List<NodeId> hosts = backups.stream().map(Backup::host).toList();
+    Attributes file =
         update(
             inode,
             false,
@@ -65,15 +69,19 @@ record LayoutSteps(FileHomes homes) {
               if (!isPrimaryIn(layout)) {
                 throw new NotPrimaryException(inode, layout.version());
               }
-              // A host drops an unlisted backup when its primary's lease ends, and raises the
-              // version.
-              if ((lease < 0 || lease != homes.lease())
-                  && !ownPart(layout).inSync().containsAll(inSync)) {
-                throw new FsException(
-                    Errno.EAGAIN, "a new copy of region " + inode + " may have been dropped");
-              }
-              return asPrimary(layout, part -> syncingOnly(backups, part.withInSync(inSync)));
+              return asPrimary(
+                  layout, part -> syncingOnly(hosts, part.withInSync(listable(backups, part))));
             });
+    return ownPart(file.layout()).inSync();
+  }
+
+  private List<NodeId> listable(List<Backup> backups, ReplicaSet part) {
+    long lease = homes.lease();
+    return backups.stream()
+        .filter(Backup::isInSync)
+        .filter(backup -> part.inSync().contains(backup.host()) || backup.madeUnder() == lease)
+        .map(Backup::host)
+        .toList();
   }
 
   /**

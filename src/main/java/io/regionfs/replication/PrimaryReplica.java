@@ -348,15 +348,17 @@ public final class PrimaryReplica implements ChangeOrder {
 
   /** Tells the metadata service which backups are in sync, if it does not know. */
   void reportBackups() {
-    if (!reported) {
-      hosts
-          .steps()
-          .setBackups(
-              inode,
-              backups.stream().filter(Backup::isInSync).map(Backup::host).toList(),
-              backups.stream().map(Backup::host).toList());
+    while (!reported) {
+      List<NodeId> listed = hosts.steps().setBackups(inode, backups);
       reported = true;
       everReported = true;
+      for (Backup backup : backups) {
+        if (backup.isInSync() && !listed.contains(backup.host())) {
+          giveUp(
+              backup,
+              new FsException(Errno.ESTALE, "it was not listed before this node's lease ran out"));
+        }
+      }
     }
     dropGivenUp();
   }
@@ -423,7 +425,7 @@ public final class PrimaryReplica implements ChangeOrder {
       if (listed) {
         hosts.steps().addSyncing(inode, host);
       }
-      Backup backup = hosts.make(inode, host, layout.stripeBytes());
+      Backup backup = hosts.make(inode, host, layout.stripeBytes(), lease);
       backups.add(backup);
       return backup;
     } catch (FsException e) {

@@ -166,42 +166,6 @@ class FailOverFaultsTest extends WorstMoments {
   }
 
   @Test
-  void aSlowFailOverKeepsANewCopyOfAPrimaryThatHasReturned() {
-    Program writer = new Program(start(2).get(0));
-    NodeHost home = cluster.nodes.get(0);
-    NodeHost backup = cluster.nodes.get(1);
-    InodeId file = makeFile(writer.node, InodeId.ROOT);
-    try (OpenFile open = open(writer.node, file)) {
-      writer.write(open, 0, 8, 1, false);
-    }
-    Runnable fence = cluster.network.hold(call -> changesLayout(call, backup));
-    Runnable fill = cluster.network.hold(call -> call.request().getHome().hasExpose());
-    Runnable renew =
-        cluster.network.drop(
-            call -> call.from().equals(home.name) && call.request().hasMembership());
-    home.process().execute(() -> Programs.setAttribute(writer.node, file, "replicas", "2"));
-    cluster.await(() -> !writer.node.membership().isLeaseHeld(), () -> "the lease lasts");
-    fill.run();
-    cluster.await(() -> backup.lent().heldCopies().isCandidate(file), () -> "no fail-over begins");
-    List<Network.Call> sent = cluster.network.record(call -> changesLayout(call, home));
-    Runnable list = cluster.network.hold(call -> changesLayout(call, home));
-    renew.run();
-    cluster.await(() -> !sent.isEmpty(), () -> "the copy is not finished");
-
-    fence.run();
-    cluster.pass(Duration.ofSeconds(1));
-    list.run();
-    cluster.await(
-        () -> !cluster.consensus.layoutOf(file).part(0).inSync().isEmpty(),
-        () -> "the copy is not listed");
-    home.kill();
-
-    try (OpenFile open = open(backup.node(), file)) {
-      assertThat(new Program(backup.node()).read(open, 0, 8)).containsExactly(1);
-    }
-  }
-
-  @Test
   void allPartsGetTheCopiesThatWereAskedForWhileTheHomeWasAway() {
     List<NodeHost.Node> nodes = start(4);
     NodeHost.Node home = nodes.get(0);
@@ -223,10 +187,6 @@ class FailOverFaultsTest extends WorstMoments {
             assertThat(cluster.consensus.layoutOf(file).parts())
                 .hasSize(2)
                 .allMatch(part -> part.inSync().size() == 1));
-  }
-
-  private static boolean changesLayout(Network.Call call, NodeHost host) {
-    return call.from().equals(host.name) && call.request().getOperation().hasChangeLayout();
   }
 
   /** As the close of a file that it has not used asks, which commits the answer. */

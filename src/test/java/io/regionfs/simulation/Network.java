@@ -167,11 +167,28 @@ public final class Network {
   /** Such calls wait on their way. Returns what lets them arrive, and ends that. */
   public Runnable hold(Predicate<Call> which) {
     List<Runnable> held = new ArrayList<>();
+    return holdIn(
+        held,
+        which,
+        (call, responder, next) -> held.add(() -> next.handle(call.request, responder)));
+  }
+
+  /** As {@link #hold}, for the replies. One that is still on its way at the end is lost. */
+  Runnable holdReplies(Predicate<Call> which) {
+    List<Runnable> held = new ArrayList<>();
+    return holdIn(
+        held,
+        which,
+        (call, responder, next) ->
+            next.handle(call.request, reply -> held.add(() -> responder.reply(reply))));
+  }
+
+  private Runnable holdIn(List<Runnable> held, Predicate<Call> which, Interceptor holder) {
     Runnable removal =
         intercept(
             (call, responder, next) -> {
               if (which.test(call)) {
-                held.add(() -> next.handle(call.request, responder));
+                holder.onCall(call, responder, next);
               } else {
                 next.handle(call.request, responder);
               }

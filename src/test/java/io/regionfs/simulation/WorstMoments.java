@@ -50,6 +50,10 @@ abstract class WorstMoments {
     return node.files().open(file, Program.O_RDWR, Program.CALLER);
   }
 
+  static boolean changesLayout(Network.Call call, NodeHost host) {
+    return call.from().equals(host.name) && call.request().getOperation().hasChangeLayout();
+  }
+
   /** Makes files in a directory until it, or another file there, is delegated to the host. */
   void awaitDelegation(NodeHost holder, InodeId top, InodeId file) {
     cluster.eventually(
