@@ -356,7 +356,8 @@ public final class PrimaryReplica implements ChangeOrder {
         if (backup.isInSync() && !listed.contains(backup.host())) {
           giveUp(
               backup,
-              new FsException(Errno.ESTALE, "it was not listed before this node's lease ran out"));
+              new FsException(
+                  Errno.EAGAIN, "it may have been dropped while its home had no lease"));
         }
       }
     }

@@ -195,6 +195,9 @@ final class Resync {
       }
       if (backupAt(host) == null) {
         FsException why = its.failure();
+        if (why != null && why.errno() == Errno.EAGAIN) {
+          throw why; // the next step begins another backup
+        }
         throw why != null && why.errno() == Errno.ENOSPC
             ? new FsException(Errno.ENOSPC, "the other host has no room for it", why)
             : new FsException(Errno.ESTALE, "the other host has lost its copy, or does not answer");

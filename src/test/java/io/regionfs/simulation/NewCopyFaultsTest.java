@@ -9,7 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A home loses its lease while it fills a copy, and returns during the fail-over of that copy. */
+/** A home loses its lease while it fills a copy, and gets it back. */
 class NewCopyFaultsTest extends WorstMoments {
   private NodeHost home;
   private NodeHost backup;
@@ -64,6 +64,25 @@ class NewCopyFaultsTest extends WorstMoments {
 
     assertThat(backup.lent().hasBytesOf(file))
         .isEqualTo(cluster.consensus.layoutOf(file).hosts().contains(backup.id()));
+  }
+
+  @Test
+  void aMoveGoesOnIfTheLeaseIsInDoubtWhenItsCopyIsFilled() {
+    Runnable renew =
+        cluster.network.drop(
+            call -> call.from().equals(home.name) && call.request().hasMembership());
+    Runnable finish = cluster.network.hold(call -> call.request().getHome().hasSetTimes());
+    var move =
+        cluster.runInBackground(
+            () -> backup.node().core().home().regions().move(file, home.id(), backup.id()));
+    cluster.await(() -> !home.node().membership().isLeaseHeld(), () -> "the lease lasts");
+
+    finish.run();
+    cluster.pass(Duration.ofMillis(100));
+    renew.run();
+
+    assertThat(cluster.join(move)).isTrue();
+    assertThat(cluster.consensus.layoutOf(file).home()).isEqualTo(backup.id());
   }
 
   /** Returns when the fail-over has begun. The result lets the home join again. */
