@@ -392,6 +392,11 @@ public final class ClusterRegions implements Regions {
   }
 
   @Override
+  public void awaitFences() {
+    remote.awaitFences();
+  }
+
+  @Override
   public @Nullable Duration timeout() {
     return remote.timeout();
   }

@@ -51,6 +51,10 @@ final class Homes implements AutoCloseable {
   private final RemoteTraffic traffic;
   private final ConcurrentHashMap<NodeId, HomeConnector> peers = new ConcurrentHashMap<>();
   private final ConcurrentHashMap<NodeId, Pace> paces = new ConcurrentHashMap<>();
+
+  /** Until when an interrupted attempt may still reach a home, by {@link Environment#nanos}. */
+  private final ConcurrentHashMap<NodeId, Long> unfencedUntil = new ConcurrentHashMap<>();
+
   private volatile boolean closed;
 
   /**
@@ -158,21 +162,41 @@ final class Homes implements AutoCloseable {
   }
 
   /**
-   * Keeps what an operation has sent from arriving after later ones. A killed program's locks pass
-   * to other hosts as soon as its request is answered, so under a lock this waits for the fence.
+   * Keeps what an operation has sent from arriving after later ones. The right under which it ran
+   * may pass to another host as soon as it returns, so such an operation waits for the fence.
    */
   private void giveUp(NodeId home, HomeConnection link, FsException why) {
     link.client().hangUp();
-    if (why.errno() != Errno.EINTR || !AttemptGuard.isSet()) {
+    if (why.errno() != Errno.EINTR) {
       return;
     }
     long end = environment.nanos() + Connection.FENCED_AFTER.toNanos();
-    try {
-      while (!closed && environment.nanos() - end < 0 && !tryConnect(home)) {
+    unfencedUntil.put(home, end);
+    if (AttemptGuard.isSet()) {
+      awaitFence(home, end);
+    }
+  }
+
+  /** As {@link Regions#awaitFences}. */
+  void awaitFences() {
+    unfencedUntil.forEach(this::awaitFence);
+  }
+
+  private void awaitFence(NodeId home, long end) {
+    boolean interrupted = false;
+    while (!closed && environment.nanos() - end < 0) {
+      try {
+        if (tryConnect(home)) {
+          break;
+        }
         environment.sleep(Duration.ofMillis(LONGEST_PAUSE_MILLIS));
+      } catch (InterruptedException e) {
+        interrupted = true;
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the mount is being closed
+    }
+    unfencedUntil.remove(home, end);
+    if (interrupted) {
+      Thread.currentThread().interrupt();
     }
   }
 

@@ -223,6 +223,12 @@ public interface Regions extends AutoCloseable {
     return lentBytes - usedBytes > lentBytes / 16;
   }
 
+  /**
+   * Returns when nothing that interrupted operations have sent can reach a home any more. That
+   * takes up to 15 s if the home is silent. An interrupt stays pending.
+   */
+  default void awaitFences() {}
+
   /** How long an operation waits for other hosts; null: as long as they are alive. */
   default @Nullable Duration timeout() {
     return null;

@@ -323,6 +323,11 @@ public final class RemoteRegions implements Regions {
   }
 
   @Override
+  public void awaitFences() {
+    homes.awaitFences();
+  }
+
+  @Override
   public @Nullable Duration timeout() {
     return homes.options().giveUpAfter();
   }

@@ -131,10 +131,7 @@ final class FileAttributes {
           "size of inode " + file.inode());
     }
     OffsetChecks.checkSize(size);
-    try (var hold = inodes.open(file.inode(), true)) {
-      hold.inode().privileges().kill(kill, caller);
-      hold.inode().region().truncate(size);
-    }
+    inodes.truncate(file.inode(), size, kill, caller);
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.regionfs.fs;
 
 import io.regionfs.data.AttemptGuard;
+import io.regionfs.data.Regions;
 import io.regionfs.fs.HeldLocks.Holder;
 import io.regionfs.meta.Lock;
 import io.regionfs.meta.Metadata;
@@ -18,12 +19,16 @@ import org.jspecify.annotations.Nullable;
  * The locks that programs take through one open file description. {@link Metadata} grants them.
  * {@link HeldLocks} has those of this node, so a request that changes nothing costs no call. Safe
  * for use by many threads. During a call, this class holds no lock of its own.
+ *
+ * <p>A lock may protect any file, for any program of this host. So none is released or weakened
+ * while the change of a killed program {@linkplain Regions#awaitFences may still arrive}.
  */
 final class FileLocks {
   private final Environment environment;
   private final OpenInode open;
   private final InodeId inode;
   private final Metadata metadata;
+  private final Regions regions;
   private final HeldLocks table;
   private final PageRefresh pages;
   private final NodeLease nodeLease;
@@ -51,6 +56,7 @@ final class FileLocks {
       Environment environment,
       OpenInode open,
       Metadata metadata,
+      Regions regions,
       HeldLocks table,
       PageRefresh pages,
       NodeLease nodeLease) {
@@ -59,6 +65,7 @@ final class FileLocks {
     this.open = open;
     this.inode = open.id();
     this.metadata = metadata;
+    this.regions = regions;
     this.table = table;
     this.pages = pages;
   }
@@ -200,6 +207,9 @@ final class FileLocks {
     if (request.flock()) {
       // flock(2) gives up the old lock before it asks for the other kind.
       unlock(holder, request, mapped);
+    } else if (request.kind() == LockRequest.Kind.SHARED
+        && table.meets(holder, request.first(), request.last())) {
+      regions.awaitFences();
     }
     take(holder, request, wait);
     if (mapped) {
@@ -265,6 +275,7 @@ final class FileLocks {
     if (mapped) {
       pages.refresh(inode, mayLeaveStores(holder));
     }
+    regions.awaitFences();
     recordReleasing(holder, request.first(), request.last());
     metadata.unlock(inode, message(request));
     table.released(holder, request.first(), request.last());
@@ -323,6 +334,7 @@ final class FileLocks {
       if (mayLeaveStores(holder)) {
         pages.refresh(inode, true);
       }
+      regions.awaitFences();
       recordReleasing(holder, 0, Long.MAX_VALUE);
       metadata.endLocks(inode, holder.owner(), holder.flock());
       table.released(holder, 0, Long.MAX_VALUE);

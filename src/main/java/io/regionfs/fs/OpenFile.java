@@ -169,6 +169,11 @@ public interface OpenFile extends AutoCloseable {
   /** SEEK_DATA, or with {@code hole} SEEK_HOLE. */
   long seek(long offset, boolean hole);
 
+  /** As {@link #close}, if the open has failed. After EINTR, it does not wait for other hosts. */
+  default void closeAfter(RuntimeException failure) {
+    close();
+  }
+
   /** The last close of this description. May be called twice. */
   @Override
   void close();

@@ -7,7 +7,9 @@ import io.regionfs.fs.pages.TwinEvictor;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Metadata.Removal;
 import io.regionfs.meta.NewInode;
+import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -96,6 +98,20 @@ final class OpenInodes implements AutoCloseable {
       }
       table.remove(id, inode);
     }
+  }
+
+  /** Truncates a file in a write session of its own. */
+  @SuppressWarnings("MustBeClosed") // closed on both ways
+  void truncate(InodeId id, long size, Kill kill, Caller caller) {
+    Hold hold = open(id, true);
+    try {
+      hold.inode().privileges().kill(kill, caller);
+      hold.inode().region().truncate(size);
+    } catch (RuntimeException e) {
+      hold.closeAfter(e);
+      throw e;
+    }
+    hold.close();
   }
 
   /** Keeps the inode open for a second. */
@@ -485,6 +501,18 @@ final class OpenInodes implements AutoCloseable {
      */
     private boolean maySurvive() {
       return write && inode.isPassed() && (mappable || !policy.isUsable());
+    }
+
+    /**
+     * As {@link #close}. A killed program does not wait for it, as it may need the same silent
+     * host.
+     */
+    void closeAfter(RuntimeException failure) {
+      if (failure instanceof FsException e && e.errno() == Errno.EINTR) {
+        closeQueue.soon(this::close);
+      } else {
+        close();
+      }
     }
 
     /** Never fails: if the service cannot be told now, it is told later. May be called twice. */

@@ -25,7 +25,7 @@ record OriginOpens(Environment environment, Metadata metadata) {
         region.prepare();
       }
     } catch (RuntimeException e) {
-      hold.close();
+      hold.closeAfter(e);
       if (e instanceof FsException failure && failure.errno() == Errno.ESTALE) {
         awaitTakeOver(hold.inode().id(), failure);
       }

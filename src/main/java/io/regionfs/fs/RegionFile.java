@@ -341,7 +341,16 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
+  public void closeAfter(RuntimeException failure) {
+    close(() -> hold.closeAfter(failure));
+  }
+
+  @Override
   public void close() {
+    close(hold::close);
+  }
+
+  private void close(Runnable endHold) {
     small.close();
     if (writer != null) {
       exporters.closed(hold.inode().id(), writer);
@@ -349,7 +358,7 @@ final class RegionFile implements OpenFile {
     try {
       locks.close();
     } finally {
-      hold.close();
+      endHold.run();
     }
   }
 

@@ -269,9 +269,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     OpenFile file = open(inode, wanted, caller);
     if (wanted.truncate()) {
       try {
-        truncate(inode, wanted, caller);
+        inodes.truncate(inode, 0, wanted.kill(), caller); // also for a read-only open
       } catch (RuntimeException e) {
-        file.close();
+        file.closeAfter(e);
         throw e;
       }
     }
@@ -351,7 +351,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       hold.mayBeMapped();
     }
     FileLocks fileLocks =
-        new FileLocks(environment, hold.inode(), metadata, locks, this::refreshAtLock, lease);
+        new FileLocks(
+            environment, hold.inode(), metadata, regions, locks, this::refreshAtLock, lease);
     return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, smallFiles, caller.pid());
   }
 
@@ -383,14 +384,6 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
   }
 
-  /** Truncates in a write session of its own, because O_TRUNC also works with a read-only open. */
-  private void truncate(InodeId inode, OpenFlags flags, Caller caller) {
-    try (var hold = inodes.open(inode, true)) {
-      hold.inode().privileges().kill(flags.kill(), caller);
-      hold.inode().region().truncate(0);
-    }
-  }
-
   @Override
   public Created create(InodeId parent, Name name, int mode, int flags, Caller caller) {
     return create(newFile(parent, name, mode, caller, true, flags), flags, caller);
@@ -412,7 +405,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
             try {
               emptyFiles.replicateNew(made.attributes());
             } catch (RuntimeException e) {
-              made.hold().close();
+              made.hold().closeAfter(e);
               throw e;
             }
           }

@@ -200,7 +200,7 @@ final class FileHandlers implements AutoCloseable {
           new DirectSplices.Pages(),
           passed ? null : caches.pageCache().open(inode, file, flags, created, thread));
     } catch (RuntimeException e) {
-      file.close();
+      file.closeAfter(e);
       throw e;
     }
   }

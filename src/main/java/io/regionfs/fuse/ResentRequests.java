@@ -152,7 +152,7 @@ final class ResentRequests {
     try {
       attributes = fileSystem.attributes(made);
     } catch (RuntimeException e) {
-      file.close();
+      file.closeAfter(e);
       throw e;
     }
     files.sendCreated(

@@ -1,0 +1,120 @@
+package io.regionfs.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
+
+import io.regionfs.fs.LockRequest;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.AttributeChange;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.NullSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A program is killed while its call waits for a silent home. */
+class KilledCallerTest extends WorstMoments {
+  private static final int O_TRUNC = 01000;
+
+  private NodeHost home;
+  private NodeHost.Node caller;
+  private InodeId file;
+
+  @BeforeEach
+  void writeFile() {
+    caller = start(3).get(1);
+    home = cluster.nodes.get(0);
+    file = makeFile(home.node(), InodeId.ROOT);
+    try (OpenFile open = open(home.node(), file)) {
+      new Program(home.node()).write(open, 0, 8, 1, false);
+    }
+    cluster.pass(Duration.ofSeconds(1));
+  }
+
+  @Test
+  void aTruncationEndsAtOnce() {
+    AttributeChange size = new AttributeChange(null, null, null, 0L, null, null);
+    killDuring(
+        () -> {
+          var unused = caller.files().setAttributes(file, size);
+        });
+    assertThatSettles(file);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {Program.O_RDONLY, Program.O_RDWR})
+  void anOpenThatTruncatesEndsAtOnce(int access) {
+    killDuring(() -> caller.files().open(file, access | O_TRUNC, Program.CALLER).close());
+    assertThatSettles(file);
+  }
+
+  /** The lock is of another file, as with flock(1). A null kind stands for the close. */
+  @ParameterizedTest
+  @NullSource
+  @EnumSource(names = {"UNLOCK", "SHARED"})
+  @SuppressWarnings("try") // closing is the subject
+  void aChangeDoesNotArriveAfterALockHasPassedOn(LockRequest.@Nullable Kind release) {
+    InodeId lockFile = makeFile(caller, directory(caller));
+    Program next = new Program(cluster.nodes.get(2).node());
+    try (OpenFile held = open(caller, lockFile);
+        OpenFile data = open(caller, file);
+        OpenFile nextLock = open(next.node, lockFile);
+        OpenFile nextData = open(next.node, file)) {
+      lock(held, LockRequest.Kind.EXCLUSIVE);
+      Runnable arrive = cluster.network.hold(call -> call.request().getHome().hasAppend());
+      Runnable reconnect = cutBeforeKill(() -> new Program(caller).write(data, 0, 8, 2, true));
+
+      if (release == null) {
+        held.close();
+      } else {
+        lock(held, release);
+      }
+      lock(nextLock, LockRequest.Kind.SHARED);
+      reconnect.run();
+      arrive.run();
+      cluster.pass(Duration.ofSeconds(1));
+
+      assertThat(next.read(nextData, 0, 16)).containsExactly(1);
+    }
+  }
+
+  private static void lock(OpenFile file, LockRequest.Kind kind) {
+    file.lock(new LockRequest(1, false, kind, 0, Long.MAX_VALUE, 1), false);
+  }
+
+  private void killDuring(Runnable call) {
+    Runnable reconnect = cluster.network.isolate(home.name);
+    cutBeforeKill(call).run();
+    reconnect.run();
+  }
+
+  /** The result ends the cut between the caller and the home. */
+  private Runnable cutBeforeKill(Runnable call) {
+    CompletableFuture<Thread> thread = new CompletableFuture<>();
+    var failure =
+        cluster.inBackground(
+            () -> {
+              thread.complete(Thread.currentThread());
+              return catchThrowableOfType(FsException.class, call::run);
+            });
+    cluster.pass(Duration.ofSeconds(1));
+
+    Runnable reconnect = cluster.network.cut(cluster.nodes.get(1).name, home.name);
+    cluster.join(thread).interrupt();
+    cluster.pass(Duration.ofMillis(100));
+
+    assertThat(failure).isCompletedWithValueMatching(e -> e.errno() == Errno.EINTR);
+    return reconnect;
+  }
+
+  private void assertThatSettles(InodeId inode) {
+    cluster.eventually(() -> assertThat(home.metadata().attributes(inode).atHome()).isFalse());
+  }
+}
