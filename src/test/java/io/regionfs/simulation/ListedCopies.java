@@ -23,16 +23,33 @@ record ListedCopies(SimulatedCluster cluster) implements Consensus.LayoutListene
   }
 
   private void watch(NodeHost host, InodeId file) {
-    Layout layout = cluster.consensus.layoutOf(file);
-    if (layout.roleOf(host.id()) != Role.IN_SYNC || host.hasLostMemory()) {
+    if (!isListed(host, file)) {
       return;
     }
-    // The removal of a delegated file may still be in a journal.
-    boolean isKnown = host.isUp() && cluster.consensus.holderOf(file).equals(NodeId.NONE);
-    if (isKnown && !host.lent().heldCopies().has(file) && host.lent().findOrNull(file) == null) {
-      cluster.scheduler.story.fail(host + " has no copy of file " + file + " in " + layout);
-    } else {
-      cluster.scheduler.after(PAUSE.toNanos(), () -> watch(host, file));
+    if (host.isUp()
+        && !host.lent().heldCopies().has(file)
+        && host.lent().findOrNull(file) == null) {
+      host.process().execute(() -> check(host, file));
     }
+    cluster.scheduler.after(PAUSE.toNanos(), () -> watch(host, file));
+  }
+
+  /**
+   * Waits while a region becomes a backup. Skips a delegated file, whose removal may still be in a
+   * journal.
+   */
+  private void check(NodeHost host, InodeId file) {
+    if (host.isUp()
+        && !host.lent().hasBytesOf(file)
+        && isListed(host, file)
+        && cluster.consensus.holderOf(file).equals(NodeId.NONE)) {
+      Layout layout = cluster.consensus.layoutOf(file);
+      cluster.scheduler.story.fail(host + " has no copy of file " + file + " in " + layout);
+    }
+  }
+
+  private boolean isListed(NodeHost host, InodeId file) {
+    return cluster.consensus.layoutOf(file).roleOf(host.id()) == Role.IN_SYNC
+        && !host.hasLostMemory();
   }
 }
