@@ -257,7 +257,8 @@ class RegionTest {
         assertThat(Thread.interrupted()).isTrue();
       }
       done.set(true);
-      assertThat(region.getLong(0)).isEqualTo(adding.get(30, TimeUnit.SECONDS));
+      long added = adding.get(30, TimeUnit.SECONDS);
+      assertThat(region.getLong(0)).isEqualTo(added);
     } finally {
       threads.shutdownNow();
     }
