@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes the figures of 'scripts/bench --json FILE' into docs/performance.md and README.md, and draws docs/peers.svg.
 
-All files must be of one commit and one machine. They replace all earlier figures; of two rows with one name, the later counts.
+Each part in the files replaces that part in scripts/bench.d/published.json. The other parts stay, with their commit and machine.
 """
 
 import argparse
@@ -15,9 +15,13 @@ from pathlib import Path
 from typing import Any
 
 import chart
-from rows import ALWAYS_SHOWN, NEVER_SHOWN, PEERS, SECTIONS, SEVERAL_HOSTS, Section
+from rows import ALWAYS_SHOWN, JOB_CLUSTERS, JOBS, NEVER_SHOWN, PEERS, SECTIONS, SEVERAL_HOSTS, Section
 
 BEGIN, END = "<!-- figures: written by scripts/bench.d/publish.py -->\n", "<!-- end of figures -->\n"
+STORE = "scripts/bench.d/published.json"
+MIN_ROUNDS = 3
+UNCACHED = "_uncached"
+HEADINGS = {"s": "seconds", "per s": "operations/s"}
 # The names of a row's values contain their unit, as in iperf3_MB_per_s. The first that fits counts.
 UNITS = {
     "MB_per_s": " MB/s", "per_s": "/s", "p50_us": " µs", "us": " µs", "ms": " ms", "s": " s", "seconds": " s", "MiB": " MiB",
@@ -38,6 +42,10 @@ def unit_of(key: str) -> str:
     return next((unit for name, unit in UNITS.items() if f"_{name}_" in f"_{key}_"), "")
 
 
+def times(ratio: float) -> str:
+    return f"{number(ratio)}×"
+
+
 @dataclass(frozen=True)
 class Row:
     """The first of its values is the result, as in report.py."""
@@ -47,163 +55,184 @@ class Row:
     values: dict[str, Any]
 
     @property
-    def first(self) -> tuple[str, float | None]:
-        return next(iter(self.values.items()))
+    def workload(self) -> str:
+        return self.label.rpartition(", ")[0]
+
+    @property
+    def unit(self) -> str:
+        return self.label.rpartition(", ")[2]
+
+    @property
+    def speed_up(self) -> float:
+        return float(self.values["speed_up"])
 
     @property
     def missed(self) -> bool:
-        result = self.first[1]
+        result = next(iter(self.values.values()))
         return result is not None and not self.values.get("at_least", result) <= result <= self.values.get("at_most", result)
 
     def result(self) -> str:
-        key, value = self.first
-        return "" if value is None else number(value) + unit_of(key)
+        """With the widest spread of the medians that it comes from."""
+        key, value = next(iter(self.values.items()))
+        spreads = [spread for name, spread in self.values.items() if name.endswith("_spread")]
+        return "" if value is None else number(value) + unit_of(key) + (f" ({max(spreads):.0%})" if spreads else "")
 
-    def best_peer(self) -> tuple[str, float] | None:
-        """The fastest peer, and how many times as fast as it RegionFS is."""
-        ours = self.values.get("regionfs")
-        ratios: dict[str, float] = {
-            peer: self.values[peer] / ours if self.label.endswith(", s") else ours / self.values[peer]
-            for peer in PEERS if ours and self.values.get(peer)}
-        return min(ratios.items(), key=lambda item: item[1]) if ratios else None
+    def figure(self, key: str) -> str:
+        spread = self.values.get(f"{key}_spread")
+        return number(self.values[key]) + ("" if spread is None else f" ({spread:.0%})")
 
+    def best_peer(self, variant: str = "") -> str | None:
+        """If all peers get a job wrong with their caches, their times without caches count."""
+        peers = [peer + variant for peer in PEERS if self.values.get(peer + variant)]
+        if not peers and not variant:
+            return self.best_peer(UNCACHED)
+        return (min if self.unit == "s" else max)(peers, key=lambda peer: float(self.values[peer])) if peers else None
 
-@dataclass(frozen=True)
-class Comparison:
-    workload: str
-    unit: str
-    peer: str
-    speed_up: float
-    row: Row
-
-
-@dataclass(frozen=True)
-class Run:
-    commit: str
-    machine: str
-    dates: list[str]
-    rows: dict[str, dict[str, Any]]
-    # For each row, the options of scripts/bench that change figures.
-    options: dict[str, str]
-
-    def origin(self) -> str:
-        return f"Measured on {' and '.join(self.dates)} at commit {self.commit}, on {self.machine}."
-
-    def arguments(self, section: Section, row: Row) -> str:
-        return f"{section.part} {self.options[row.name]}".strip()
+    def over_peers(self, ours: str = "regionfs", variant: str = "") -> float | None:
+        """How many times as fast as the fastest peer RegionFS is."""
+        peer = self.best_peer(variant)
+        if not peer or not self.values.get(ours):
+            return None
+        ratio = float(self.values[ours] / self.values[peer])
+        return 1 / ratio if self.unit == "s" else ratio
 
 
-def load(files: Sequence[Path]) -> Run:
-    runs: list[dict[str, str]] = []
-    rows: dict[str, dict[str, Any]] = {}
-    options: dict[str, str] = {}
-    for file in files:
-        figures = json.loads(file.read_text())
-        if "run" not in figures:
-            raise Refusal(f"{file} does not say where it was measured: write it with scripts/bench --json")
-        run = figures.pop("run")
-        if runs and (run["commit"], run["machine"]) != (runs[0]["commit"], runs[0]["machine"]):
-            raise Refusal(f"{file} is of another commit or machine than {files[0]}: measure it again, or leave it out")
-        runs.append(run)
-        rows |= figures
-        given = re.findall(r"--(?:rounds|peers|failovers|size|hosts|inodes) \S+", run["arguments"])
-        options |= dict.fromkeys(figures, " ".join(given))
-    if not rows:
-        raise Refusal("the files have no figures: see what scripts/bench has printed")
-    return Run(runs[0]["commit"], runs[0]["machine"], sorted({run["date"] for run in runs}), rows, options)
+# By the name of a part: its "origin", its "command" and its "rows".
+Parts = dict[str, dict[str, Any]]
+# The rows that have a peer, by the title of their group.
+Groups = dict[str, list[Row]]
 
 
-def arrange(run: Run) -> list[tuple[Section, list[Row]]]:
-    """The sections that have rows."""
-    sections = {section.part: section for section in SECTIONS}
-    rows = {
-        section.part: [Row(name, label, run.rows[name]) for name, label in section.labels.items() if name in run.rows]
-        for section in SECTIONS}
-    known = {name for section in SECTIONS for name in section.labels}
-    for name, values in run.rows.items():
-        if name not in known | NEVER_SHOWN:
-            part = name.split("_")[0]
-            sections.setdefault(part, Section(part, part))
-            rows.setdefault(part, []).append(Row(name, f"`{name}`", values))
-    return [(section, rows[part]) for part, section in sections.items() if rows[part]]
+def section_of(name: str) -> Section:
+    part = name.split("_")[0]
+    return next((section for section in SECTIONS if name in section.labels), Section(part, part))
 
 
-def table(head: Sequence[str], lines: Iterable[Sequence[str]]) -> str:
-    return "\n".join(f"| {' | '.join(cells)} |" for cells in (head, ["---"] * len(head), *lines))
+def row_of(name: str, values: dict[str, Any]) -> Row:
+    return Row(name, section_of(name).labels.get(name, f"`{name}`"), values)
 
 
-def title_of(section: Section, row: Row) -> str:
-    return "Two hosts at once" if row.name in SEVERAL_HOSTS else section.title
+def load(file: Path) -> Parts:
+    figures = json.loads(file.read_text())
+    if "run" not in figures:
+        raise Refusal(f"{file} does not say where it was measured: write it with scripts/bench --json")
+    run = figures.pop("run")
+    if not figures:
+        raise Refusal(f"{file} has no figures: see what scripts/bench has printed")
+    options = dict(re.findall(r"(--(?:rounds|peers|failovers|size|hosts|inodes|jobs)) (\S+)", run["arguments"]))
+    if int(options.get("--rounds", MIN_ROUNDS)) < MIN_ROUNDS:
+        raise Refusal(f"{file} has too few rounds: measure again with --rounds {MIN_ROUNDS}")
+    if "--jobs" in options:
+        raise Refusal(f"{file} has only some jobs, but a mean must cover all: measure again without --jobs")
+    parts: Parts = {}
+    for name, values in figures.items():
+        if name in NEVER_SHOWN:
+            continue
+        row, section = row_of(name, values), section_of(name)
+        if "regionfs" in values:
+            if name not in section.labels:
+                raise Refusal(f"the unit of {name} is not known: give it a label in scripts/bench.d/rows.py")
+            if not PEERS.keys() & values.keys():
+                raise Refusal(f"{name} in {file} has no figure of a peer: measure again with peers")
+            if peer := row.best_peer():
+                values |= {"speed_up": row.over_peers(), "peer": peer}
+        parts.setdefault(section.part, {
+            "origin": f"{run['date']} at commit {run['commit']}, on {run['machine']}",
+            "command": " ".join([section.part.split("_")[0], *map(" ".join, options.items())]),
+            "rows": {}})["rows"][name] = values
+    return parts
 
 
-def compare(sections: Sequence[tuple[Section, list[Row]]]) -> dict[str, list[Comparison]]:
-    """Every row that has a peer's figure, by the title of its group."""
-    groups: dict[str, list[Comparison]] = {}
-    for section, rows in sections:
-        for row in rows:
-            if best := row.best_peer():
-                workload, unit = row.label.rsplit(", ", 1) if ", " in row.label else (row.label, "")
-                groups.setdefault(title_of(section, row), []).append(Comparison(workload, unit, PEERS[best[0]], best[1], row))
+def rows_of(parts: Parts) -> list[Row]:
+    """In the order of rows.py."""
+    figures = {name: values for part in parts.values() for name, values in part["rows"].items()}
+    known = [name for section in SECTIONS for name in section.labels if name in figures]
+    return [row_of(name, figures[name]) for name in dict.fromkeys([*known, *figures])]
+
+
+def compare(rows: Iterable[Row]) -> Groups:
+    groups: Groups = {}
+    for row in rows:
+        if "peer" in row.values:
+            groups.setdefault("Two hosts at once" if row.name in SEVERAL_HOSTS else section_of(row.name).title, []).append(row)
     return groups
 
 
-def summary(run: Run, groups: dict[str, list[Comparison]], picture: str) -> str:
-    if not groups:
-        return run.origin()
+def table(head: Sequence[str], lines: Sequence[Sequence[str]]) -> str:
+    """Leaves out empty columns."""
+    columns = [column for column in range(len(head)) if any(line[column] for line in lines)]
+    top, *body = (f"| {' | '.join(cells[column] or '–' for column in columns)} |" for cells in (head, *lines))
+    return "\n".join([top, "|" + "---|" * len(columns), *body])
 
-    def line(title: str, group: Sequence[Comparison]) -> list[str]:
-        worst = min(group, key=lambda each: each.speed_up)
+
+def mean(ratios: Sequence[float | None]) -> str:
+    """Nothing unless each row has a figure."""
+    known = [ratio for ratio in ratios if ratio]
+    return f"{statistics.geometric_mean(known):.1f}×" if len(known) == len(ratios) else ""
+
+
+def summary(groups: Groups, picture: str) -> str:
+    def line(title: str, rows: Sequence[Row]) -> list[str]:
+        worst = min(rows, key=lambda row: row.speed_up)
         return [
-            title, f"{statistics.geometric_mean(each.speed_up for each in group):.1f}×",
-            f"{sum(each.speed_up < 1 for each in group)} of {len(group)}", f"{number(worst.speed_up)}×: {worst.workload}"]
+            title, mean([row.speed_up for row in rows]), mean([row.over_peers("new") for row in rows]),
+            mean([row.over_peers(variant=UNCACHED) for row in rows]),
+            f"{sum(row.speed_up < 1 for row in rows)} of {len(rows)}", f"{times(worst.speed_up)}: {worst.workload}"]
 
-    head = ["Workloads", "Speed-up over the fastest peer, geometric mean", "RegionFS is slower in", "Worst case"]
-    return "\n\n".join([
-        run.origin(), table(head, (line(title, group) for title, group in groups.items())),
-        f"![Speed-up over the fastest peer, for each workload]({picture})"])
-
-
-def peers_table(group: Sequence[Comparison]) -> str:
-    names = {"regionfs": "RegionFS", **PEERS, "tmpfs": "local tmpfs"}
-    columns = {key: name for key, name in names.items() if any(key in each.row.values for each in group)}
-
-    def line(each: Comparison) -> list[str]:
-        figures = (number(each.row.values[key]) if key in each.row.values else "" for key in columns)
-        return [each.workload, each.unit, *figures, f"{number(each.speed_up)}×"]
-
-    return table(["Workload", "Unit", *columns.values(), "Speed-up"], map(line, group))
+    head = [
+        "Workloads", "Speed-up over the fastest peer, geometric mean", "On a new cluster", "Over peers without caches",
+        "RegionFS is slower in", "Worst case"]
+    lines = [line(title, rows) for title, rows in groups.items()]
+    return f"{table(head, lines)}\n\n![Speed-up over the fastest peer, for each workload]({picture})"
 
 
-def features(run: Run, sections: Sequence[tuple[Section, list[Row]]]) -> list[list[str]]:
+def jobs(rows: Sequence[Row]) -> list[str]:
+    cells = {row.name: row.figure("regionfs") for row in rows if row.name.startswith("jobs_")}
+    if not cells:
+        return []
+    note = (
+        "All hosts work in one directory. The chart compares these times with the peers', which run with their defaults, "
+        "or without caches if they get a job wrong otherwise.")
+    return ["## Jobs of several hosts", note, table(
+        ["Job", *(f"{hosts}, seconds" for hosts in JOB_CLUSTERS.values())],
+        [[label, *(cells.get(f"jobs_{cluster}_{job}", "") for cluster in JOB_CLUSTERS)] for job, label in JOBS.items()])]
+
+
+def programs(rows: Sequence[Row]) -> list[str]:
+    """One table for each unit."""
+    units: dict[str, list[list[str]]] = {}
+    for row in rows:
+        if "peer" in row.values and not row.name.startswith("jobs_") and (row.speed_up < 1 or row.name in ALWAYS_SHOWN):
+            units.setdefault(HEADINGS.get(row.unit, row.unit), []).append(
+                [row.workload, row.figure("regionfs"), row.figure(row.values["peer"]), times(row.speed_up)])
+    return ["## Programs and transfers", "These tables have every loss and some gains. The chart has all workloads.", *(
+        table(["Workload", f"RegionFS, {unit}", f"Fastest peer, {unit}", "Speed-up"], lines) for unit, lines in units.items())]
+
+
+def features(rows: Sequence[Row]) -> list[str]:
     """The chosen rows without a peer, and all that have missed their target: the choice must not hide a loss."""
-    lines = []
-    for section, rows in sections:
-        if shown := [row for row in rows if not row.best_peer() and (row.missed or row.name in ALWAYS_SHOWN)]:
-            heading = f"**{title_of(section, shown[0])}** (`{run.arguments(section, shown[0])}`)"
-            lines.append([f"{heading} {section.note}".strip(), ""])
-            lines += [[row.label, row.result()] for row in shown]
-    return lines
+    lines = [
+        [row.label, row.result(), section_of(row.name).note]
+        for row in rows if "peer" not in row.values and (row.missed or row.name in ALWAYS_SHOWN)]
+    return ["## Single features", table(["Measurement", "Result", "Note"], lines)] if lines else []
 
 
-def page(run: Run, sections: Sequence[tuple[Section, list[Row]]], groups: dict[str, list[Comparison]]) -> str:
-    section_of = {row.name: section for section, rows in sections for row in rows}
-    paragraphs = [summary(run, groups, "peers.svg")]
-    for title, group in groups.items():
-        first = group[0].row
-        paragraphs += [f"## {title}", f"`scripts/bench {run.arguments(section_of[first.name], first)}`", peers_table(group)]
-    if lines := features(run, sections):
-        paragraphs += [
-            "## Single features",
-            "The arguments of `scripts/bench` are in brackets. **A figure with `--rounds 1` is a single round, and only a "
-            "rough guide.** A higher rate or throughput is better, and so is a lower time.",
-            table(["Measurement", "Result"], lines)]
-    if missing := [f"`{section.part}`" for section in SECTIONS if section not in (ran for ran, _ in sections)]:
-        paragraphs.append(f"These [benchmarks](benchmarks.md) were not part of the run: {', '.join(missing)}.")
-    return "\n\n".join(paragraphs)
+def origins(parts: Parts) -> str:
+    commands: dict[str, set[str]] = {}
+    for part in parts.values():
+        commands.setdefault(part["origin"], set()).add(f"`{part['command']}`")
+    return "\n".join(f"- {origin}: {', '.join(sorted(names))}" for origin, names in commands.items())
 
 
-def bar(each: Comparison) -> chart.Bar:
-    return chart.Bar(each.workload.replace("`", ""), each.speed_up, f"{number(each.speed_up)}× {each.peer}")
+def page(parts: Parts, rows: Sequence[Row], groups: Groups) -> str:
+    return "\n\n".join([
+        summary(groups, "peers.svg"), *jobs(rows), *programs(rows), *features(rows),
+        "The figures come from these runs of `scripts/bench`:", origins(parts)])
+
+
+def bar(row: Row) -> chart.Bar:
+    peer = PEERS[row.values["peer"].removesuffix(UNCACHED)]
+    return chart.Bar(row.workload.replace("`", ""), row.speed_up, f"{times(row.speed_up)} {peer}")
 
 
 def with_figures(file: Path, figures: str) -> str:
@@ -215,17 +244,17 @@ def with_figures(file: Path, figures: str) -> str:
 
 
 def publish(files: Sequence[Path], top: Path) -> None:
-    run = load(files)
-    sections = arrange(run)
-    groups = compare(sections)
-    performance, readme, picture = top / "docs/performance.md", top / "README.md", top / "docs/peers.svg"
+    parts: Parts = json.loads((top / STORE).read_text())
+    for file in files:
+        parts |= load(file)
+    rows = rows_of(parts)
+    groups = compare(rows)
+    performance, readme = top / "docs/performance.md", top / "README.md"
     texts = {
-        performance: with_figures(performance, page(run, sections, groups)),
-        readme: with_figures(readme, summary(run, groups, "docs/peers.svg"))}
-    if groups:
-        texts[picture] = chart.draw({title: [bar(each) for each in group] for title, group in groups.items()})
-    else:
-        picture.unlink(missing_ok=True)
+        top / STORE: json.dumps(parts, indent=1) + "\n",
+        performance: with_figures(performance, page(parts, rows, groups)),
+        readme: with_figures(readme, summary(groups, "docs/peers.svg")),
+        top / "docs/peers.svg": chart.draw({title: [bar(row) for row in group] for title, group in groups.items()})}
     for file, text in texts.items():
         file.write_text(text, encoding="utf-8")
         print(f"wrote {file}")
@@ -233,7 +262,7 @@ def publish(files: Sequence[Path], top: Path) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("files", nargs="+", type=Path, metavar="FILE")
+    parser.add_argument("files", nargs="*", type=Path, metavar="FILE")
     parser.add_argument("--top", type=Path, default=Path(__file__).resolve().parents[2], help="the clone to write into")
     arguments = parser.parse_args()
     try:

@@ -33,9 +33,25 @@ def loaded(name):
         return json.load(file)
 
 
+class Median(float):
+    """Keeps the rounds that it is the median of."""
+
+    rounds: list[float]
+
+
 def median_of(read):
     """The median of what a function makes of each round's number."""
-    return statistics.median([read(r) for r in range(1, rounds + 1)])
+    values = [read(r) for r in range(1, rounds + 1)]
+    median = Median(statistics.median(values))
+    median.rounds = values
+    return median
+
+
+def with_spreads(row: dict[str, object]) -> dict[str, object]:
+    """Adds the range of each median's rounds, as a share of it; and RegionFS's first round, which had a new cluster."""
+    medians = {key: value for key, value in row.items() if isinstance(value, Median) and value}
+    spreads = {f"{key}_spread": (max(value.rounds) - min(value.rounds)) / value for key, value in medians.items()}
+    return row | spreads | ({"new": medians["regionfs"].rounds[0]} if "regionfs" in medians else {})
 
 
 def iperf(name):
@@ -505,6 +521,7 @@ for name, row in figures.items():
     texts = (f"{k} {v:.2f}" if isinstance(v, float) else f"{k} {v}" for k, v in row.items())
     print(f"{name:24s}{met:7s}" + "  ".join(texts))
 if target:
+    figures = {name: with_spreads(row) for name, row in figures.items()}
     with open(path("run")) as file:
         figures["run"] = dict(line.rstrip("\n").split("=", 1) for line in file)
     with open(target, "w") as file:

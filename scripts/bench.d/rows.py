@@ -43,8 +43,22 @@ WORKLOADS = {
     "turns": "2 hosts take 1,000 turns on one file under `flock`",
     "rewrite": "rewrite and `chmod` a remote file 1,000 times in a shared directory"}
 
+JOB_CLUSTERS = {"two": "2 hosts", "disk": "2 hosts, 3 metadata replicas on a disk", "eight": "8 hosts"}
+
 # Peers may answer a plain append before they have sent it, so the one with O_SYNC counts in its place.
 WITHOUT_TARGET = {"append", "turns", "rewrite"}
+
+JOBS = {
+    "directory": "small files in one directory",
+    "queue": "work queue by `rename`",
+    "rendezvous": "rendezvous file under a lock",
+    "counter": "counter under a lock",
+    "races": "races for the same names",
+    "publish": "publish files by `rename`",
+    "steps": "a directory for each step",
+    "records": "records in one file",
+    "log": "appends to one log",
+    "checkpoint": "checkpoint of 64 MiB"}
 
 SECTIONS = (
     Section("programs", "Programs on one host", {
@@ -63,6 +77,8 @@ SECTIONS = (
         **{f"programs_{name}": f"{label}, s" for name, label in WORKLOADS.items()},
         "programs_tail_home": "appends on the home beside `tail -f`, rate vs. running alone",
         "programs_tail_far": "appends from another host beside `tail -f`, rate vs. running alone"}),
+    *(Section(f"jobs_{cluster}", f"Jobs on {hosts}", {f"jobs_{cluster}_{job}": f"{label}, s" for job, label in JOBS.items()})
+      for cluster, hosts in JOB_CLUSTERS.items()),
     Section("peers", "Small files and raw transfers", {
         **{f"small_{step}_{count}": f"{text}, local file of 4 KiB, {programs}, per s"
            for step, text in SMALL_FILE_STEPS.items() for count, programs in PROGRAMS.items()},
@@ -80,7 +96,7 @@ SECTIONS = (
         **{f"sealed_{kind}_{block}": f"{text.format(size)} of a prefetched file, rate vs. tmpfs with huge pages"
            for kind, text in (("read", "`pread` of {}"), ("load", "copy {} from a mapping")) for block, size in BLOCKS.items()}}),
     Section("origin", "A cache in front of a directory", {
-        "origin_first_epoch": "first epoch over a cached data set, rate vs. its origin with 5 ms latency",
+        "origin_first_epoch": "first epoch over a cached data set (one round), rate vs. its origin with 5 ms latency",
         "origin_later_epochs": "later epochs over a cached data set, rate vs. tmpfs",
         "origin_loop_hits": "loop over 1.5 times the cluster's memory, hit ratio"}),
     Section("evict", "Eviction", {
@@ -175,13 +191,15 @@ SECTIONS = (
 # Both hosts use one file or directory during these rows.
 SEVERAL_HOSTS = {f"programs_{name}" for name in ("shared_creates", "watched", "turns", "rewrite", "tail_home", "tail_far")}
 
-# Other rows without a peer are published only if they miss their target.
+# Other rows get a line in a table only if a peer is faster, or if they have no peer and miss their target.
 ALWAYS_SHOWN = {
+    "programs_sed", "programs_sqlite", "programs_clone", "programs_mapping", "programs_grep", "programs_numpy",
+    "small_create_1", "far_synced_4k_1", "far_read_4k_1", "far_read_1m", "far_write_1m",
     "sealed_8_hosts", "origin_first_epoch", "origin_later_epochs", "sequential_read", "sequential_read_direct",
     "home_read_4k", "home_read_1m", "copies_write_4k", "copies_write_1m", "copies_create_small", "copies_unlink_small",
     "stripes_read_link", "move", "read_during_move", "encrypted_calls", "encrypted_read_4k", "encrypted_read_1m",
     "library_read_4k", "fail_over", "restart_planned", "requests_read_1", "requests_write_1", "requests_mixed_1", "up_1_host",
     *(f"{device}_read_{block}" for device in ("device", "siw", "rxe") for block in BLOCKS)}
 
-# This mean covers only a part of the workloads. The published means cover all.
-NEVER_SHOWN = {"programs_mean"}
+# publish.py computes its own means, over all rows.
+NEVER_SHOWN = {"programs_mean", *(f"jobs_{cluster}_mean" for cluster in JOB_CLUSTERS)}

@@ -18,11 +18,13 @@ class PublishTest {
   private static final String PAGE = "docs/performance.md";
   private static final String README = "README.md";
   private static final String CHART = "docs/peers.svg";
+  private static final String STORE = "scripts/bench.d/published.json";
 
   private static final String COMPARED =
       """
-      "programs_sqlite": {"ratio": 4, "at_least": 2, "regionfs": 0.5, "sshfs": 3, "moosefs": 2},
-      "programs_append": {"ratio": 0.25, "regionfs": 4, "sshfs": 1},
+      "programs_sqlite": {"ratio": 4, "at_least": 2, "regionfs": 0.5, "sshfs": 3, "moosefs": 2,
+                          "regionfs_spread": 0.2, "new": 1},
+      "programs_append": {"ratio": 0.25, "regionfs": 4, "sshfs": 1, "new": 8},
       "programs_shared_creates": {"ratio": 0.5, "at_least": 1.5, "regionfs": 1000, "sshfs": 2000}
       """;
   private static final String UNKNOWN_PART =
@@ -36,11 +38,9 @@ class PublishTest {
 
   @BeforeEach
   void copyPages() throws Exception {
-    Files.createDirectory(top.resolve("docs"));
-    for (String name : List.of(PAGE, README, CHART)) {
-      if (Files.exists(Path.of(name))) {
-        Files.copy(Path.of(name), top.resolve(name));
-      }
+    for (String name : List.of(PAGE, README, CHART, STORE)) {
+      Files.createDirectories(top.resolve(name).getParent());
+      Files.copy(Path.of(name), top.resolve(name));
     }
   }
 
@@ -49,14 +49,14 @@ class PublishTest {
     assertThat(publish(figures("abc1234", COMPARED)).exit()).isZero();
 
     assertThat(read(PAGE))
-        .contains("Measured on 2026-01-02 at commit abc1234, on a machine.")
-        .contains("`scripts/bench programs --rounds 2`")
-        .contains("| SQLite, 20,000 lookups | s | 0.5 | 2 | 3 | 4× |")
-        .contains("| per s | 1,000 | 2,000 | 0.5× |")
+        .contains("2026-01-02 at commit abc1234, on a machine: `programs --rounds 3`")
+        .contains("| SQLite, 20,000 lookups | 0.5 (20%) | 2 | 4× |")
+        .contains("in one directory | 1,000 | 2,000 | 0.5× |")
         .contains("## What limits the speed");
     assertThat(read(README))
-        .contains("| Programs on one host | 1.0× | 1 of 2 | 0.25×: append 20,000 lines")
-        .contains("| Two hosts at once | 0.5× | 1 of 1 |");
+        .contains("| Programs on one host | 1.0× | 0.5× |")
+        .contains("| 1 of 2 | 0.25×: append 20,000 lines")
+        .contains("| Two hosts at once | 0.5× | – |");
     var chart =
         DocumentBuilderFactory.newInstance()
             .newDocumentBuilder()
@@ -65,35 +65,65 @@ class PublishTest {
   }
 
   @Test
-  void aRunReplacesAllEarlierFiguresAndMayHaveNewParts() throws Exception {
+  void jobsHaveMeansForANewClusterAndForPeersWithoutCaches() throws Exception {
+    String jobs =
+        """
+        "jobs_two_log": {"ratio": 2, "regionfs": 1, "regionfs_spread": 0.1, "new": 4,
+                         "glusterfs": null, "moosefs": 2, "moosefs_uncached": 3},
+        "jobs_eight_log": {"ratio": null, "regionfs": 1, "new": 2,
+                           "moosefs": null, "moosefs_uncached": 4},
+        "jobs_two_mean": {"ratio": 2}
+        """;
+    assertThat(publish(figures("abc1234", jobs)).exit()).isZero();
+
+    assertThat(read(README))
+        .contains(
+            "| Jobs on 2 hosts | 2.0× | 0.5× | 3.0× | 0 of 1 |",
+            "| Jobs on 8 hosts | 4.0× | 2.0× | 4.0× |");
+    assertThat(read(PAGE)).contains("| appends to one log | 1 (10%) |");
+  }
+
+  @Test
+  void aRunReplacesOnlyItsPartsAndMayHaveNewOnes() throws Exception {
     publish(figures("abc1234", COMPARED));
     assertThat(publish(figures("def5678", UNKNOWN_PART)).exit()).isZero();
 
     assertThat(read(PAGE))
-        .contains("`novel --rounds 2`")
+        .contains("abc1234, on a machine: `programs", "def5678, on a machine: `novel")
         .contains("| `novel_read` | 2.5 s |")
-        .contains("not part of the run: `programs`")
-        .doesNotContain("abc1234", "20,000 lookups", "peers.svg");
-    assertThat(top.resolve(CHART)).doesNotExist();
+        .doesNotContain("`git clone`");
   }
 
   @Test
-  void figuresOfTwoCommitsAreNotMixed() throws Exception {
-    Verdict verdict = publish(figures("abc1234", COMPARED), figures("def5678", UNKNOWN_PART));
+  void thePagesShowTheStoredFigures() throws Exception {
+    assertThat(publish().exit()).isZero();
+
+    for (String name : List.of(PAGE, README, CHART)) {
+      assertThat(read(name)).isEqualTo(Files.readString(Path.of(name)));
+    }
+  }
+
+  @Test
+  void fewerThanThreeRoundsAreRefused() throws Exception {
+    Verdict verdict = publish(figures("abc1234", COMPARED), figures("def5678", UNKNOWN_PART, 2));
 
     assertThat(verdict.exit()).isOne();
-    assertThat(verdict.out()).contains("def5678.json is of another commit or machine");
+    assertThat(verdict.out()).contains("def5678.json has too few rounds");
     assertThat(top.resolve(PAGE)).hasSameBinaryContentAs(Path.of(PAGE));
   }
 
   private Path figures(String commit, String rows) throws Exception {
+    return figures(commit, rows, 3);
+  }
+
+  private Path figures(String commit, String rows, int rounds) throws Exception {
     return Files.writeString(
         top.resolve(commit + ".json"),
         """
         {%s, "run": {"commit": "%s", "date": "2026-01-02", "machine": "a machine",
-                     "arguments": "peers --rounds 2 --json /tmp/figures"}}
+                     "arguments": "peers --rounds %d --json /tmp/figures"}}
         """
-            .formatted(rows, commit));
+            .formatted(rows, commit, rounds));
   }
 
   private String read(String name) throws Exception {
