@@ -62,7 +62,7 @@ final class CacheCommand implements Runnable {
       sortOptions = false,
       description = {
         "Show the tree of a directory, read-only, on all hosts.",
-        "%nNo file is loaded yet. The origin is read with your rights, by every host that has it"
+        "%nNo file is loaded yet. The origin is read with your permissions, by every host that has it"
             + " mounted at the same path. Links that lead out of it are left out, as are devices,"
             + " FIFOs and sockets.%n"
       },
@@ -71,7 +71,7 @@ final class CacheCommand implements Runnable {
       @Option(
               names = "--user",
               paramLabel = "NAME|UID",
-              description = "For root: read the origin with the rights of this user.")
+              description = "For root: read the origin with the permissions of this user.")
           @Nullable String user,
       @Option(
               names = "--share",

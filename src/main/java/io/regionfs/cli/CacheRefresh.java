@@ -50,7 +50,7 @@ record CacheRefresh(CommandLine program, MountedPath top) {
       throw new CommandException(
           "a part of "
               + done.origin()
-              + " was not taken over: mend the cause above, then run 'regionfs cache refresh'");
+              + " was not imported: fix the cause above, then run 'regionfs cache refresh'");
     }
     return Main.DONE;
   }

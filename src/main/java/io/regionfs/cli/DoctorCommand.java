@@ -30,7 +30,7 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Check that this host can run RegionFS.",
-      "%nEach failed check comes with a cure. With --fabric, --rdma-device or --listen,"
+      "%nEach failed check comes with a remedy. With --fabric, --rdma-device or --listen,"
           + " it also checks that a mount with these options would find its device. The exit"
           + " code is 1 if a mount would fail.%n"
     },

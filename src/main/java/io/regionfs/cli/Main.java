@@ -43,7 +43,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
       "0:success",
-      "1:failure; the last line on stderr has the cause and the cure",
+      "1:failure; the last line on stderr has the cause and the remedy",
       "2:wrong command line"
     },
     footer = {

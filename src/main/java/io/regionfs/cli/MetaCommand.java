@@ -37,7 +37,7 @@ import picocli.CommandLine.Spec;
     description = {
       "Start or manage replicas of the metadata service.",
       "%nWithout a command, starts one replica and returns when it listens. The service"
-          + " stores names, attributes and placement, and tracks which hosts are up. File"
+          + " stores directories, attributes and placement, and tracks which hosts are up. File"
           + " contents do not pass through it. It commits each change to the disks of a"
           + " majority, so 3 replicas tolerate one failure and 5 tolerate two. Replicas can"
           + " start in any order, but a new cluster needs all of them once. Hosts join with"

@@ -56,7 +56,7 @@ import picocli.CommandLine.Spec;
       "  mode=, uid=, gid=    set these of the root directory, which all hosts share",
       "  replicas=1|2|3       keep new files on this many hosts, unless their",
       "                       directory has its own setting",
-      "  dirsync, sync        commit changes of names before they return;",
+      "  dirsync, sync        commit directory changes before they return;",
       "                       default: within a second",
       "  coherent=MODE        when mappings show changes: at an open or a lock",
       "                       (open), also soon after a change (notify), or only",
@@ -196,7 +196,7 @@ final class MountCommand implements Callable<Integer> {
       names = "--squash",
       paramLabel = "root|none",
       description =
-          "root: this host's root has only the rights of nobody, as with root_squash in NFS."
+          "root: this host's root has only the permissions of nobody, as with root_squash in NFS."
               + " Default: none.")
   private @Nullable String squash;
 

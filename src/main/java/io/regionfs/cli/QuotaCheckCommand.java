@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
     sortOptions = false,
     description = {
       "Recount files and memory, and compare with the quotas.",
-      "%nChanges of names wait while the metadata service counts: less than a second for"
+      "%nDirectory changes wait while the metadata service counts: less than a second for"
           + " every three million files. The exit code is 1 if a difference is not repaired, or"
           + " if a host does not answer.%n"
     })

@@ -37,7 +37,7 @@ import picocli.CommandLine.Spec;
     name = "seal",
     sortOptions = false,
     description = {
-      "Make files unchangeable, so that every host can cache them.",
+      "Make files immutable, so that every host can cache them.",
       "%nA sealed file cannot be opened for writing, and the seal cannot be removed. The file can"
           + " be renamed, replaced and removed. A file that is being written is sealed at its last"
           + " close.",
@@ -102,7 +102,7 @@ final class SealCommand implements Callable<Integer> {
     if (!failures.isEmpty()) {
       throw new CommandException(
           Counts.of(failures.size(), "path was", "paths were")
-              + " not sealed: that needs the right to read and write them, and an upgraded mount");
+              + " not sealed: that needs permission to read and write them, and an upgraded mount");
     }
     Blocked.requireNone(blocked);
     return Main.DONE;

@@ -32,7 +32,7 @@ import picocli.CommandLine.Spec;
     description = {
       "Show whether all is well, and the details of a mount.",
       "%nThe first line is 'All is well' or the number of problems. Each problem is"
-          + " listed with its cure. Then come this mount's ports, device, memory and counters,"
+          + " listed with its remedy. Then come this mount's ports, device, memory and counters,"
           + " and a table of all hosts.%n"
     },
     footer = {"%nExamples:", "  regionfs status", "  regionfs status --json /mnt/regions"})

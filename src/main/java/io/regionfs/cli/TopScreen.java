@@ -49,7 +49,7 @@ final class TopScreen implements AutoCloseable {
           "READS/s …   requests of the host's programs, wherever the files are",
           "R-B/s …     bytes that these requests read (R) or write (W)",
           "R-LAT …     the mean latency of reads (R), writes (W) and other requests (O)",
-          "OTHER/s     lookups, opens, closes, locks and changes of names and attributes",
+          "OTHER/s     lookups, opens, closes, locks, directory and attribute changes",
           "PASSTHRU    files that are open by passthrough; Linux does not count their I/O",
           "Page cache  opens of other hosts' files with cached pages (hits) or without",
           "            (misses), and files whose pages were recalled",

@@ -96,7 +96,7 @@ record UserView(
               file -> file.path() != null && paths.maySee(NativeText.of(file.path()), file.inode()))
           .toList();
     } catch (FsException e) {
-      LOG.debug("The rights to the busiest files are not known", e);
+      LOG.debug("The permissions of the busiest files are not known", e);
       return List.of(); // the rest of the reply says what is wrong
     }
   }
@@ -108,7 +108,7 @@ record UserView(
               cache -> cache.directory() == null || paths.maySee(NativeText.of(cache.directory())))
           .toList();
     } catch (FsException e) {
-      LOG.debug("The rights to the directories of caches are not known", e);
+      LOG.debug("The permissions of the directories of caches are not known", e);
       return List.of();
     }
   }

@@ -195,7 +195,7 @@ public final class NodeMetrics {
   public void observe(MetadataClient metadata, KnownPeers peers) {
     gauge(
         "leased.inodes",
-        "Inodes whose attributes or names this node has cached under a lease",
+        "Inodes whose attributes or directory entries this node has cached under a lease",
         metadata,
         MetadataClient::leasedInodes);
     gauge("nodes.up", "Living nodes of the cluster", peers, p -> p.count(true));

@@ -38,8 +38,8 @@ public record Troubles(String service) {
       found.add(
           new Trouble(
               "",
-              "the metadata service does not answer: names cannot be looked up or changed, and"
-                  + " files with copies wait",
+              "the metadata service does not answer: paths cannot be looked up or changed, and"
+                  + " replicated files wait",
               "start its replicas again; " + metaStatus + " lists them"));
     } else if (metadata.trouble() != null && !metadata.trouble().isEmpty()) {
       found.add(new Trouble("", "metadata service: " + metadata.trouble(), "see " + metaStatus));

@@ -49,7 +49,7 @@ final class OriginIdentity {
   /** Describes what this host has at the origin's path. */
   OriginMount of(CacheRecord cache) throws IOException {
     if (!ActingUser.canBe(Messages.credentials(cache.getReader()))) {
-      throw new IOException("it is read with the rights of another user than the mount's");
+      throw new IOException("it is read with the permissions of another user than the mount's");
     }
     checkOutside(cache); // first, because a request to this node's own mount may be waiting
     FileStat top = new OriginDirectory(cache).statTop();

@@ -199,7 +199,7 @@ public final class DownCommand implements Callable<Integer> {
     if (!failures.isEmpty()) {
       agents.reporter().say(failures);
       throw new CommandException(
-          "%s is down, except on %s: run 'regionfs down --discard' again when that is mended"
+          "%s is down, except on %s: run 'regionfs down --discard' again when that is fixed"
               .formatted(plan.mountPoint(), Reporter.some(failures.keySet())));
     }
     if (target != null) {
@@ -233,7 +233,7 @@ public final class DownCommand implements Callable<Integer> {
     } catch (CommandException e) {
       agents.reporter().say("" + e.getMessage());
       throw new CommandException(
-          "the stage-out has failed, so %s stays up with its files: mend the cause ('regionfs status' on a host tells of lost files) and try again, give another --stage-out, or give them up with --discard"
+          "the stage-out has failed, so %s stays up with its files: fix the cause ('regionfs status' on a host reports lost files) and try again, give another --stage-out, or give them up with --discard"
               .formatted(plan.mountPoint()),
           e);
     }

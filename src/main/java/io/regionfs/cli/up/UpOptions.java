@@ -74,7 +74,7 @@ final class UpOptions {
       names = "--meta-replicas",
       paramLabel = "1|3",
       description =
-          "How many of the first hosts keep the names of the files. Three survive the loss of one."
+          "How many of the first hosts run the metadata service. Three survive the loss of one."
               + " Default: 3, or 1 for fewer than three hosts.")
   private @Nullable Integer replicas;
 

@@ -90,7 +90,7 @@ public final class Discarding {
       }
       free(places);
       if (Files.isDirectory(state.resolve(KeptFiles.METADATA))) {
-        freed.add("the names in " + state.resolve(KeptFiles.METADATA));
+        freed.add("the metadata in " + state.resolve(KeptFiles.METADATA));
         left.addAll(names(state));
       }
       Path copy = Checkpointer.discard(state, identity);

@@ -78,10 +78,10 @@ public final class NodeState {
     Optional<KeptFiles> kept = KeptFiles.in(directory);
     if (wanted && !isNew && !there) {
       if (identity.keepsNames() || kept.filter(files -> files.inodes() > 0).isPresent()) {
-        throw missing(names, "the names of this mount's files", directory.toString());
+        throw missing(names, "the metadata of this mount's files", directory.toString());
       }
       if (LentFiles.count(memory) > 0) {
-        throw missing(names, "the names of this mount's files", "their memory in " + memory);
+        throw missing(names, "the metadata of this mount's files", "their memory in " + memory);
       }
     }
   }

@@ -42,7 +42,7 @@ record RegionLocation(Path files, String refusal) {
     }
     Directories.makePrivate(directory);
     if (!OwnTmpfs.mount(own, budgetBytes, hugePages)) {
-      return new RegionLocation(directory, "it takes the right to mount (CAP_SYS_ADMIN)");
+      return new RegionLocation(directory, "it takes permission to mount (CAP_SYS_ADMIN)");
     }
     return new RegionLocation(own, "");
   }

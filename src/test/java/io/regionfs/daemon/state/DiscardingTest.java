@@ -49,7 +49,7 @@ class DiscardingTest {
       assertThatThrownBy(() -> Discarding.of(state, null)).hasMessageContaining("in use");
     }
     Discarding.Outcome outcome = Discarding.of(state, null);
-    assertThat(outcome.text()).contains("memory of 1 file in " + memory, "names in " + metadata);
+    assertThat(outcome.text()).contains("memory of 1 file in " + memory, "metadata in " + metadata);
     assertThat(outcome.left()).isEmpty();
     assertThat(memory).doesNotExist();
     assertThat(metadata).doesNotExist();
