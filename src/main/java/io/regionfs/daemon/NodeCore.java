@@ -356,7 +356,7 @@ public final class NodeCore {
     return new Membership.Load(
         flags.readOnlyHost() ? 0 : lent().offeredBytes(),
         lent().takenBytes(),
-        lent().status().regions(),
+        lent().regionCount(),
         fabric.description(),
         lent().isDraining());
   }

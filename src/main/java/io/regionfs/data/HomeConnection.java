@@ -5,6 +5,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Connection;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
@@ -13,9 +14,75 @@ import java.util.function.BooleanSupplier;
  * A connection to a home, with a client to call it. When the connection is closed, all slots and
  * exposures that the home gave out over it count as invalid.
  *
- * @param knowsLayouts as in {@link io.regionfs.meta.ClusterNode}
+ * <p>Calls and transfers each pass a {@link Window}. So a heartbeat or a renewal finds only a
+ * bounded amount of work ahead of it, however many threads use the connection.
  */
-record HomeConnection(Connection connection, RpcClient client, boolean knowsLayouts) {
+final class HomeConnection {
+  /** Fewer than the transport has in flight, so that calls which do not queue find a place. */
+  private static final int CALL_PLACES = 12;
+
+  /** A transfer takes a place for each {@link #PLACE_BYTES}, and at most a quarter of all. */
+  private static final int TRANSFER_PLACES = 64;
+
+  private static final long PLACE_BYTES = 256 << 10;
+
+  private final Connection connection;
+  private final RpcClient client;
+  private final boolean knowsLayouts;
+  private final Window calls;
+  private final Window transfers;
+
+  HomeConnection(
+      Environment environment, Connection connection, RpcClient client, boolean knowsLayouts) {
+    this.connection = connection;
+    this.client = client;
+    this.knowsLayouts = knowsLayouts;
+    this.calls = new Window(environment, CALL_PLACES);
+    this.transfers = new Window(environment, TRANSFER_PLACES);
+  }
+
+  Connection connection() {
+    return connection;
+  }
+
+  RpcClient client() {
+    return client;
+  }
+
+  /** As in {@link io.regionfs.meta.ClusterNode}. */
+  boolean knowsLayouts() {
+    return knowsLayouts;
+  }
+
+  /**
+   * Waits until a batch with so many bytes may be executed. {@link #endTransfer} must follow. The
+   * transfers ahead have deadlines, and the first that misses its own ends all.
+   */
+  void beginTransfer(long bytes) throws InterruptedException {
+    boolean entered = transfers.tryEnter(placesFor(bytes));
+    while (!entered) {
+      entered = transfers.enter(placesFor(bytes), Connection.FENCED_AFTER);
+    }
+  }
+
+  /** The same, but an interrupt only stays pending. */
+  void beginTransferUninterruptibly(long bytes) {
+    try {
+      beginTransfer(bytes);
+    } catch (InterruptedException e) {
+      beginTransferUninterruptibly(bytes);
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  void endTransfer(long bytes) {
+    transfers.leave(placesFor(bytes), true);
+  }
+
+  private static int placesFor(long bytes) {
+    return (int) Math.max(1, Math.min(TRANSFER_PLACES / 4, bytes / PLACE_BYTES));
+  }
+
   /**
    * Calls the home. If the thread is interrupted while a change is under way, the connection is
    * given up, as in a transfer: the change must not arrive after later ones.
@@ -25,6 +92,39 @@ record HomeConnection(Connection connection, RpcClient client, boolean knowsLayo
     if (Thread.interrupted()) {
       throw new InterruptedException("interrupted before the request was sent");
     }
+    if (isUrgent(request.getHome())) {
+      return send(request, deadline, abandoned);
+    }
+    boolean queues = !calls.tryEnter(1);
+    if (queues && !calls.enter(1, deadline)) {
+      throw new RpcException(RpcException.Outcome.NOT_SENT, "earlier calls are not answered");
+    }
+    Reply reply = null;
+    try {
+      if (queues) {
+        requireStillAllowed();
+      }
+      reply = send(request, deadline, abandoned);
+      return reply;
+    } finally {
+      calls.leave(1, reply != null);
+    }
+  }
+
+  private void requireStillAllowed() throws RpcException {
+    if (!connection.isOpen()) {
+      throw new RpcException(RpcException.Outcome.NOT_SENT, "the connection has ended");
+    }
+    AttemptGuard.check();
+  }
+
+  /** Whether the call renews a right that the home takes away after some seconds. */
+  private static boolean isUrgent(HomeCall call) {
+    return call.hasRenewTurn();
+  }
+
+  private Reply send(Request request, Duration deadline, BooleanSupplier abandoned)
+      throws RpcException, InterruptedException {
     try {
       return client.call(request, deadline, abandoned);
     } catch (InterruptedException e) {

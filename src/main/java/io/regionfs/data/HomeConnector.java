@@ -129,7 +129,8 @@ final class HomeConnector implements AutoCloseable {
     boolean proven = false;
     try {
       HomeConnection made =
-          new HomeConnection(connection, introduce(node, connection, calls), node.knowsLayouts());
+          new HomeConnection(
+              environment, connection, introduce(node, connection, calls), node.knowsLayouts());
       current = made;
       proven = true;
       return made;

@@ -26,7 +26,8 @@ import org.slf4j.LoggerFactory;
  * CONNECTING -> TRYING      there is a connection; the home has fenced the ones before
  *            -> PAUSING     there is none
  * TRYING     -> done        the home has answered, also with an errno
- *            -> PAUSING     the home is busy (EAGAIN); or a transfer or a call has failed, which
+ *            -> PAUSING     the home is busy (EAGAIN), or a call was not sent
+ *            -> PAUSING     a transfer or a call has failed, which
  *                           closes the connection and voids all that the home gave out over it
  * PAUSING    -> CONNECTING  after a pause that doubles up to 500 ms; under 8 ms if the home is busy
  *            -> GIVING UP   the home is not alive or this object is closed (EIO); the optional time
@@ -133,7 +134,7 @@ final class Homes implements AutoCloseable {
           return attempt.with(link);
         } catch (TransferException | RpcException e) {
           failure = e;
-          if (link != null) {
+          if (link != null && !wasNeverSent(e)) {
             link.abandon();
             unanswered = link;
           }
@@ -159,6 +160,11 @@ final class Homes implements AutoCloseable {
       }
       throw e;
     }
+  }
+
+  /** Such a call leaves nothing to fence, and says nothing about the connection. */
+  private static boolean wasNeverSent(Exception failure) {
+    return failure instanceof RpcException call && call.outcome() == RpcException.Outcome.NOT_SENT;
   }
 
   /**

@@ -313,14 +313,18 @@ public final class MemoryBatch {
     if (device.size() > 0) {
       boolean wasPosted = isPosted;
       isPosted = true;
+      HomeConnection link = Objects.requireNonNull(used);
+      link.beginTransferUninterruptibly(deviceBytes);
       long start = pace.start();
       try {
-        Objects.requireNonNull(used).connection().executeUninterruptibly(device, deadline);
+        link.connection().executeUninterruptibly(device, deadline);
         pace.onDone(start, deviceBytes);
       } catch (TransferException e) {
         pace.onFailure(e);
         isPosted = wasPosted || e.mayHaveBegun();
         throw e;
+      } finally {
+        link.endTransfer(deviceBytes);
       }
     }
   }

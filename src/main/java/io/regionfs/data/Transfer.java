@@ -210,16 +210,19 @@ final class Transfer implements AutoCloseable {
 
   /** Executes the batch, if the operation may still be made ({@link AttemptGuard}). */
   void execute(long bytes) throws TransferException, InterruptedException {
-    AttemptGuard.check();
     Pace pace = source.pace();
-    long start = pace.start();
+    region.link().beginTransfer(batchBytes);
     try {
+      AttemptGuard.check();
+      long start = pace.start();
       region.link().connection().execute(batch, source.options().attemptFor(bytes));
+      pace.onDone(start, batchBytes);
     } catch (TransferException e) {
       pace.onFailure(e);
       throw e;
+    } finally {
+      region.link().endTransfer(batchBytes);
     }
-    pace.onDone(start, batchBytes);
   }
 
   /** As {@link #execute}, but does not wait. The caller then calls {@link #await}. */

@@ -819,6 +819,11 @@ public final class LentMemory implements Regions {
     return draining ? takenBytes() : host.budget().limitBytes();
   }
 
+  /** Unlike {@link #status}, it waits for no thread that maps or exposes memory. */
+  public int regionCount() {
+    return regions.size();
+  }
+
   public LentStatus status() {
     return new LentStatus(
         generation,

@@ -106,6 +106,9 @@ public final class Network {
 
   private boolean backsOff;
 
+  /** 0: the bytes of transfers take no time. */
+  long nanosPerByte;
+
   /** A message that waits at a cut is lost with this chance in each {@link #HELD_FOR}. */
   private final int cutLosesOneIn;
 

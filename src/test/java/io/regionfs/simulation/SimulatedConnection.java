@@ -154,6 +154,7 @@ final class SimulatedConnection implements Connection {
     List<SimulatedBatch.Piece> pieces = batch.pieces();
     for (SimulatedBatch.Piece piece : pieces) {
       onStep(piece, false);
+      forth.occupy(piece.bytes().length);
       forth.send(
           () -> {
             scheduler.story.detail(

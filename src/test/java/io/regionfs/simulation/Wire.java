@@ -17,6 +17,9 @@ final class Wire {
   private final Deque<Packet> packets = new ArrayDeque<>();
   private boolean moving;
 
+  /** When the bytes that were sent so far have left. */
+  private long freeAt;
+
   Wire(SimulatedFabric from, SimulatedFabric to) {
     this.scheduler = from.scheduler;
     this.network = from.network;
@@ -24,8 +27,17 @@ final class Wire {
     this.to = to;
   }
 
+  /** Later packets wait behind these bytes. */
+  void occupy(int bytes) {
+    freeAt = scheduler.now() + backlogNanos() + bytes * network.nanosPerByte;
+  }
+
+  private long backlogNanos() {
+    return Math.max(0, freeAt - scheduler.now());
+  }
+
   void send(Runnable arrival) {
-    long delay = network.delayNanos(from.process.host, to.process.host);
+    long delay = backlogNanos() + network.delayNanos(from.process.host, to.process.host);
     packets.add(
         new Packet(scheduler.now() + delay + (network.losesPacket() ? RESENT_AFTER : 0), arrival));
     if (!moving) {

@@ -13,6 +13,7 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
@@ -33,6 +34,9 @@ final class DarpcClient implements RpcClient {
   private final boolean toReadOnlyHost;
   private final Object lock = new Object();
 
+  /** All places of a connection but two: one is for pings, and one for a lease's renewal. */
+  private final Semaphore ordinaryPlaces;
+
   /** The connection, or the attempt to make it. Replaced after the connection was lost. */
   @GuardedBy("lock")
   private @Nullable CompletableFuture<ClientConnection> connection;
@@ -47,6 +51,7 @@ final class DarpcClient implements RpcClient {
     this.transport = transport;
     this.peer = peer;
     this.toReadOnlyHost = toReadOnlyHost;
+    this.ordinaryPlaces = new Semaphore(Math.max(1, transport.options().depth() - 2), true);
   }
 
   @Override
@@ -56,7 +61,19 @@ final class DarpcClient implements RpcClient {
     long endNanos = System.nanoTime() + wait.toNanos();
     CallWait waiting = new CallWait(endNanos, abandoned);
     Request sent = transport.isReadOnly() ? request.toBuilder().setReadOnly(true).build() : request;
-    return LargeCalls.call(sent, small -> call(small, waiting));
+    if (request.getMembership().hasRenew()) {
+      return LargeCalls.call(sent, small -> call(small, waiting));
+    }
+    while (!ordinaryPlaces.tryAcquire(waiting.sliceNanos(), TimeUnit.NANOSECONDS)) {
+      if (waiting.isOver()) {
+        throw new RpcException(Outcome.NOT_SENT, "too many calls before this one");
+      }
+    }
+    try {
+      return LargeCalls.call(sent, small -> call(small, waiting));
+    } finally {
+      ordinaryPlaces.release();
+    }
   }
 
   private Reply call(Request request, CallWait waiting) throws RpcException, InterruptedException {

@@ -31,6 +31,8 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -279,6 +281,34 @@ class DarpcTransportTest extends RpcContract {
       stalled.forEach(Runnable::run);
       assertAnswers(client);
       assertThat(stalled).hasSize(most);
+    }
+  }
+
+  @Test
+  void aRenewalPassesAnyNumberOfUnansweredCalls() throws Exception {
+    int places = DarpcOptions.defaults().depth() - 2;
+    AtomicInteger unanswered = new AtomicInteger();
+    RpcHandler onlyRenewals =
+        (request, responder) -> {
+          if (request.hasMembership()) {
+            responder.reply(Reply.getDefaultInstance());
+          } else {
+            unanswered.incrementAndGet();
+          }
+        };
+    Request.Builder renewal = Request.newBuilder();
+    renewal.getMembershipBuilder().getRenewBuilder().setNode(1);
+    ExecutorService callers = Executors.newCachedThreadPool();
+    try (RpcServer server = transport().serve(anyPort(), onlyRenewals);
+        RpcClient client = transport().client(server.address())) {
+      for (int i = 0; i < 3 * places; i++) {
+        var unused = callers.submit(() -> client.call(request(1), HOUR));
+      }
+      await("the places to be taken", () -> unanswered.get() >= places);
+      assertThat(client.call(renewal.build(), LONG).getErrno()).isZero();
+      assertThat(unanswered).hasValue(places);
+    } finally {
+      callers.shutdownNow();
     }
   }
 
