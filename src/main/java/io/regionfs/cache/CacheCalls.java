@@ -93,25 +93,58 @@ public final class CacheCalls {
         || offset > replica.file().size() - range.getLength()) {
       throw new FsException(Errno.EINVAL, "a range beyond the file");
     }
-    CompletableFuture<Void> present =
-        replica.isWhole()
-            ? CompletableFuture.completedFuture(null)
-            : files.fetchOf(replica).need(offset, range.getLength());
+    if (replica.isWhole()) {
+      return CompletableFuture.completedFuture(answer(replica, range, null));
+    }
+    return CompletableFuture.completedFuture(range)
+        .thenComposeAsync(asked -> fetch(replica, asked), files.demanded());
+  }
+
+  private CompletableFuture<CacheReply> fetch(CachedReplica replica, WantRange range) {
+    if (!replica.awaits(
+        CachedReplica.pieceAt(range.getOffset()))) { // or the call may be a repetition
+      files
+          .admission()
+          .onWanted(replica.file(), range.getOffset(), range.getLength(), range.getTicket());
+    }
+    // Hosts that disagree on a span's keeper must not wait for each other.
+    boolean waits =
+        replica.nextAwaited(0) < replica.pieces()
+            && (!files.peers().isSpread(replica.file())
+                || files.origins().keeps(replica.file(), CachedReplica.pieceAt(range.getOffset())));
+    CompletableFuture<Void> fetched =
+        waits
+            ? files.fetchOf(replica).need(range.getOffset(), range.getLength())
+            : CompletableFuture.completedFuture(null);
     return files
         .environment()
         .completeAfter(
-            present.handle((done, failure) -> ready(replica, failure)),
+            fetched.thenApply(done -> true),
             range.getAtOnce() ? Duration.ZERO : LONGEST_WAIT,
-            CacheReply.getDefaultInstance());
+            false)
+        .handle(
+            (done, failure) ->
+                failure != null || done
+                    ? answer(replica, range, failure)
+                    : CacheReply.getDefaultInstance());
   }
 
-  /** Always EIO: the caller would take another errno for a failure of this host itself. */
-  private static CacheReply ready(CachedReplica replica, @Nullable Throwable failure) {
-    if (failure != null || replica.isEvicted()) {
+  /** Fails only with EIO: the caller would take another errno for a failure of this host itself. */
+  private CacheReply answer(CachedReplica replica, WantRange range, @Nullable Throwable failure) {
+    boolean ready = replica.hasRange(range.getOffset(), range.getLength());
+    if (failure != null || replica.isEvicted() || !(ready || range.getKnowsAbsent())) {
       throw new FsException(
           Errno.EIO, failure == null ? "the cached copy was evicted" : failure.toString());
     }
-    return CacheReply.newBuilder().setReady(true).setWhole(replica.isWhole()).build();
+    if (ready && replica.file().hasOrigin()) {
+      cached.onRead(replica, CachedReplica.pieceAt(range.getOffset()), range.getLength());
+    }
+    return CacheReply.newBuilder()
+        .setReady(ready)
+        .setAbsent(!ready)
+        .setWhole(replica.isWhole())
+        .setEvictedPieces(replica.evictedPieces())
+        .build();
   }
 
   private CacheOutcome evict(long inode) {
@@ -121,8 +154,9 @@ public final class CacheCalls {
       return outcome.build();
     }
     audit.holdIfHostsAway(replica);
+    long bytes = replica.presentBytes();
     if (cached.evict(replica)) {
-      outcome.setBytes(replica.file().size());
+      outcome.setBytes(bytes);
     } else if (replica.isLastCopy()) {
       outcome.setError("its home is away, so this may be its last copy");
     } else if (!replica.isEvicted()) {

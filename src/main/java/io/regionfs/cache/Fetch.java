@@ -21,23 +21,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Fills one cached replica. A piece that a program or a peer needs is fetched at once. A few
- * streams fetch the others in the background, onwards from the piece that was needed last. A
- * failure ends the streams until somebody needs a piece again. Safe for use by many threads.
+ * Fetches the pieces that one cached replica awaits. A piece that a program or a peer needs is
+ * fetched at once. A few streams fetch the others in the background, onwards from the piece that
+ * was needed last. A failure ends the streams until somebody needs a piece again. Safe for use by
+ * many threads.
  *
  * <pre>
- * a piece:  missing   -> under way  somebody needs it, or a stream claims it
+ * a piece:  awaited   -> under way  somebody needs it, or a stream claims it
  *           under way -> present    its {@link Upstream} has delivered it
- *           under way -> missing    that has failed; all who wait for it get the failure
+ *           under way -> awaited    that has failed; all who wait for it get the failure
  * </pre>
  *
- * <p>The fetch ends when no piece is under way, and the replica is whole or evicted.
+ * <p>The fetch ends when no piece is under way, and the replica is whole, evicted or idle.
  */
 final class Fetch {
   private static final Logger LOG = LoggerFactory.getLogger(Fetch.class);
-
-  /** So that a piece is on the wire while others are asked for and stored. */
-  private static final int STREAMS = 3;
 
   private static final int NONE = -1;
   private static final String LEAVING = "this node is leaving the cluster";
@@ -57,8 +55,14 @@ final class Fetch {
   @GuardedBy("this")
   private int streams;
 
+  @GuardedBy("this")
+  private long neededNanos;
+
+  @GuardedBy("this")
+  private boolean over;
+
   /**
-   * @param ended called, perhaps more than once, when the replica is whole or was evicted
+   * @param ended called once, when the fetch ends; it must not wait
    */
   Fetch(
       Environment environment,
@@ -71,6 +75,7 @@ final class Fetch {
     this.upstream = upstream;
     this.threads = threads;
     this.ended = ended;
+    this.neededNanos = environment.nanos();
   }
 
   /** See {@link Upstream#joined}. */
@@ -78,7 +83,9 @@ final class Fetch {
     upstream.joined(copies);
   }
 
-  /** Completes when the replica has the range, or was evicted. Does not wait. */
+  /**
+   * Completes when the replica awaits nothing of the range, or this fetch has ended. Does not wait.
+   */
   CompletableFuture<Void> need(long offset, int length) {
     List<CompletableFuture<Void>> pieces = new ArrayList<>();
     int last = CachedReplica.pieceAt(offset + length - 1);
@@ -90,8 +97,9 @@ final class Fetch {
   }
 
   private synchronized CompletableFuture<Void> need(int piece) {
+    neededNanos = environment.nanos();
     CompletableFuture<Void> known = underWay.get(piece);
-    if (known != null || replica.has(piece)) {
+    if (known != null || over || !replica.awaits(piece)) {
       return known != null ? known : CompletableFuture.completedFuture(null);
     }
     execute(threads.demanded(), () -> fetch(piece));
@@ -106,13 +114,26 @@ final class Fetch {
     return claimed;
   }
 
-  /** Returns when the replica is whole, or was evicted. */
-  void complete() {
-    for (int piece = replica.nextMissing(0);
-        piece < replica.pieces() && !replica.isEvicted();
-        piece = replica.nextMissing(piece)) {
-      await(need(CachedReplica.startOf(piece), 1));
+  /**
+   * Returns when the replica does not await the piece, or this fetch has ended. The calling thread
+   * fetches it, unless another is at that. An interrupt would fail all who wait, so this is not for
+   * the threads of programs.
+   */
+  void fetchNow(int piece) {
+    boolean own;
+    CompletableFuture<Void> done;
+    synchronized (this) {
+      own = !over && !underWay.containsKey(piece) && replica.awaits(piece);
+      done = own ? claim(piece) : need(piece);
     }
+    if (own) {
+      try {
+        startStreams();
+      } finally {
+        fetch(piece);
+      }
+    }
+    await(done);
   }
 
   /** Waits as long as the file's source is waited for. EINTR leaves the fetch running. */
@@ -128,7 +149,7 @@ final class Fetch {
   }
 
   private synchronized void startStreams() {
-    for (; streams < Math.min(STREAMS, replica.pieces() - 1); streams++) {
+    for (; streams < threads.streams() && unclaimedFrom(0) != NONE; streams++) {
       execute(threads.background(), this::stream);
     }
   }
@@ -178,19 +199,19 @@ final class Fetch {
 
   @GuardedBy("this")
   private int unclaimedFrom(int first) {
-    int piece = replica.nextMissing(first);
+    int piece = replica.nextAwaited(first);
     while (underWay.containsKey(piece)) {
-      piece = replica.nextMissing(piece + 1);
+      piece = replica.nextAwaited(piece + 1);
     }
-    return piece < replica.pieces() ? piece : NONE;
+    return piece < replica.pieces() && !over ? piece : NONE;
   }
 
-  /** Fetches a piece that is claimed. Returns whether the replica has it now. */
+  /** Fetches a piece that is claimed. Returns false if that fails. */
   @CanIgnoreReturnValue
   private boolean fetch(int piece) {
     Throwable failure = null;
     try {
-      if (!replica.isEvicted()) {
+      if (replica.awaits(piece)) {
         threads.withBuffer(
             buffer -> {
               upstream.read(CachedReplica.startOf(piece), replica.lengthOf(piece), buffer);
@@ -205,7 +226,7 @@ final class Fetch {
       failure = e;
     }
     finish(piece, failure);
-    return replica.has(piece);
+    return failure == null;
   }
 
   private void finish(int piece, @Nullable Throwable failure) {
@@ -216,7 +237,9 @@ final class Fetch {
     if (failure != null && replica.file().hasOrigin()) {
       replica.evictIfEmpty();
     }
-    endIfOver();
+    if (replica.isWhole() || replica.isEvicted()) {
+      endIfIdle(environment.nanos());
+    }
     if (failure == null) {
       claimed.complete(null);
     } else {
@@ -224,13 +247,15 @@ final class Fetch {
     }
   }
 
-  void endIfOver() {
+  /** Ends the fetch, unless a piece is under way or was needed after this time. */
+  void endIfIdle(long sinceNanos) {
     synchronized (this) {
-      if (!underWay.isEmpty() || !(replica.isWhole() || replica.isEvicted())) {
+      if (over || !underWay.isEmpty() || neededNanos - sinceNanos > 0) {
         return;
       }
+      over = true;
+      ended.run();
     }
     upstream.close();
-    ended.run();
   }
 }

@@ -15,8 +15,14 @@ import java.util.function.Consumer;
 /** The threads and buffers with which pieces are fetched. */
 final class FetchThreads implements AutoCloseable {
   static final Duration CLOSING = Duration.ofSeconds(10);
-  private static final int BACKGROUND_THREADS = 8;
-  private static final int MOST_IDLE_BUFFERS = 24;
+
+  /** So that a piece is on the wire while others are asked for and stored. */
+  private static final int LEAST_STREAMS = 3;
+
+  /** Each stream takes one of the places for calls at a peer. */
+  private static final int MOST_STREAMS = RangeWaits.MOST_WAITING;
+
+  private static final int LEAST_BACKGROUND_THREADS = 8;
 
   /**
    * Unbounded, because two hosts whose threads all wait for each other would stall. The threads of
@@ -25,14 +31,16 @@ final class FetchThreads implements AutoCloseable {
   private final Workers demanded;
 
   private final Workers background;
+  private final int streams;
   private final IdleBuffers buffers;
 
   @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
   FetchThreads(Environment environment, Regions regions) {
+    int threads = Math.max(LEAST_BACKGROUND_THREADS, environment.processors());
+    this.streams = Math.max(LEAST_STREAMS, Math.min(MOST_STREAMS, environment.processors() / 2));
     this.demanded = new Workers(environment, "cache-fetch", Integer.MAX_VALUE);
-    this.background = new Workers(environment, "cache-fill", BACKGROUND_THREADS);
-    this.buffers =
-        new IdleBuffers(() -> regions.newBuffer(CachedReplica.PIECE_BYTES), MOST_IDLE_BUFFERS);
+    this.background = new Workers(environment, "cache-fill", threads);
+    this.buffers = new IdleBuffers(() -> regions.newBuffer(CachedReplica.PIECE_BYTES), 3 * threads);
   }
 
   /** Completes when the task has ended for each item. */
@@ -42,6 +50,11 @@ final class FetchThreads implements AutoCloseable {
         items.stream()
             .map(item -> CompletableFuture.runAsync(() -> task.accept(item), threads))
             .toArray(CompletableFuture<?>[]::new));
+  }
+
+  /** How many pieces of one file are fetched ahead at once. */
+  int streams() {
+    return streams;
   }
 
   /** For pieces that somebody waits for. */

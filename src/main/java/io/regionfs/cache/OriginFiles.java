@@ -18,6 +18,7 @@ import io.regionfs.proto.Load;
 import io.regionfs.proto.OriginRead;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
+import io.regionfs.store.PieceClaim;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
@@ -25,6 +26,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
@@ -40,6 +43,9 @@ public final class OriginFiles {
   /** A running prefetch asks more often. */
   private static final long PREFETCH_NANOS = TimeUnit.SECONDS.toNanos(2);
 
+  /** How long an open of a file that is partly in memory waits for the origin. */
+  private static final Duration CHECK = Duration.ofSeconds(1);
+
   private final Environment environment;
   private final Origins origins;
   private final Metadata metadata;
@@ -49,6 +55,9 @@ public final class OriginFiles {
 
   /** The change time of each top directory when its replicas were examined. For the audit only. */
   private Map<InodeId, Instant> examined = Map.of();
+
+  /** The latest check of each cache that its origin has not answered in time. */
+  private final Map<InodeId, CompletableFuture<Void>> overdue = new ConcurrentHashMap<>();
 
   private volatile long loadsItselfUntil;
 
@@ -83,6 +92,35 @@ public final class OriginFiles {
         file, offset, buffer.address(), length, Duration.ofNanos(environment.nanos() - since));
   }
 
+  /** Fails as {@link #readOrigin} would. */
+  void checkVersion(InodeId file, long since) {
+    origins.prepare(file, Duration.ofNanos(environment.nanos() - since));
+  }
+
+  /** ESTALE if the origin says soon that it has another version. What is in memory outlasts it. */
+  void checkVersionIfReachable(InodeId file) {
+    InodeId top = cacheOf(file);
+    if (overdue.containsKey(top)) {
+      return;
+    }
+    CompletableFuture<Void> check =
+        CompletableFuture.runAsync(() -> origins.prepare(file, Duration.ZERO), files.demanded());
+    try {
+      if (!environment.await(check, CHECK)) {
+        overdue.put(top, check);
+        var unused = check.whenComplete((done, failure) -> overdue.remove(top, check));
+      }
+      check.getNow(null);
+    } catch (InterruptedException e) {
+      throw SealedFiles.interrupted(file, e);
+    } catch (CompletionException e) {
+      FsException failure = SealedFiles.failure(e);
+      if (failure.errno() != Errno.ENXIO && failure.errno() != Errno.ETIMEDOUT) {
+        throw failure;
+      }
+    }
+  }
+
   /** A command is about to prefetch so many bytes to this host; 0: it does not say. */
   void prefetching(long bytes) {
     if (bytes > 0 && bytes <= cached.freeBytes()) {
@@ -107,17 +145,23 @@ public final class OriginFiles {
    * push out files that only this host has.
    */
   boolean leavesToKeeper(Attributes file) {
-    return file.hasOrigin() && !loadsItself() && !keeps(file) && cached.find(file.inode()) == null;
+    return file.hasOrigin()
+        && !loadsItself()
+        && !keeps(file, 0)
+        && cached.find(file.inode()) == null;
   }
 
-  private boolean keeps(Attributes file) {
-    return files.peers().keeperOf(file.inode()).equals(files.peers().self());
+  /** Whether this host loads the piece from an origin for the cluster. */
+  boolean keeps(Attributes file, int piece) {
+    return file.hasOrigin() && files.peers().keeperOf(file, piece).equals(files.peers().self());
   }
 
   /** A duplicate stops being one if its bytes have to come from the origin after all. */
-  CachedReplica.OfCache describe(Attributes file) {
+  CachedReplica.OfCache describe(Attributes file, int piece) {
+    Peers peers = files.peers();
     boolean first =
-        keeps(file) && !files.peers().tracker().knowsOther(file.inode(), files.peers().self());
+        keeps(file, piece)
+            && (peers.isSpread(file) || !peers.tracker().knowsOther(file.inode(), peers.self()));
     return new CachedReplica.OfCache(cacheOf(file.inode()), !first);
   }
 
@@ -138,10 +182,17 @@ public final class OriginFiles {
       throw new FsException(Errno.EINVAL, "file " + inode + " has no bytes at an origin");
     }
     Tracker tracker = files.peers().tracker();
-    CachedReplica own = files.begin(file, load.getTicket());
+    CachedReplica own =
+        files.admit(
+            load.getTicket() == 0
+                ? PieceClaim.none(file)
+                : PieceClaim.prefetch(file, load.getTicket()));
     if (own != null) {
-      if (load.getTicket() != 0 && !keeps(file)) {
-        cached.onLoadFromOrigin(own); // it has spilled over from its keeper, so it is no duplicate
+      if (load.getTicket() != 0 && !keeps(file, 0)) {
+        // It has spilled over from its keeper, so it is no duplicate.
+        for (int piece = 0; piece < own.pieces(); piece++) {
+          cached.onLoadFromOrigin(own, piece);
+        }
       }
       cached.onOpened(own);
       tracker.note(files.peers().own(inode, own.number()));
@@ -154,17 +205,17 @@ public final class OriginFiles {
   }
 
   /**
-   * This host has begun to read the file from its origin.
+   * This host has read from a piece at the origin.
    *
-   * @param ticket of the prefetch that has asked for it; 0: a program has
+   * @param miss whether these are the first bytes that a program's use of the file has needed
    */
-  void loading(InodeId file, long ticket) {
-    if (ticket == 0) {
+  void loaded(InodeId file, int piece, boolean miss) {
+    if (miss) {
       countsOf(cacheOf(file)).misses.increment();
     }
     CachedReplica replica = cached.find(file);
     if (replica != null) {
-      cached.onLoadFromOrigin(replica);
+      cached.onLoadFromOrigin(replica, piece);
     }
   }
 

@@ -24,6 +24,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,6 +34,9 @@ final class Peers {
 
   /** A host that did not answer is left out for this long, or each file would wait for it. */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  /** Of a file that is spread: so many that the hosts get even shares. */
+  private static final long SPANS = 4096;
 
   private static final int FILES_PER_CALL = 2_000;
   private static final long SPREAD = 0x9E3779B97F4A7C15L; // 2^64 / golden ratio
@@ -91,17 +95,42 @@ final class Peers {
     }
     return living.contains(file.home())
         ? file.home()
-        : living.stream().max(Comparator.comparing(host -> rank(file.inode(), host))).orElse(self);
+        : living.stream()
+            .max(Comparator.comparing(host -> rank(file.inode().value(), host)))
+            .orElse(self);
   }
 
   /** The tracker of a file that has an origin. Each host gets files in proportion to its memory. */
-  NodeId keeperOf(InodeId file) {
-    NodeId keeper = self;
+  private NodeId keeperOf(InodeId file) {
+    ClusterNode keeper = bestFor(file.value());
+    return keeper == null ? self : keeper.id();
+  }
+
+  /**
+   * Whether a file is too large for its keeper, so that each span of it has a keeper of its own.
+   */
+  boolean isSpread(Attributes file) {
+    ClusterNode keeper =
+        file.hasOrigin() && file.size() > CachedReplica.PIECE_BYTES
+            ? bestFor(file.inode().value())
+            : null;
+    return keeper != null && keeper.capacityBytes() > 0 && file.size() > keeper.capacityBytes();
+  }
+
+  /** The host that loads a piece of a file from its origin. */
+  NodeId keeperOf(Attributes file, int piece) {
+    long span = isSpread(file) ? piece * SPANS / CachedReplica.piecesOf(file) : 0;
+    ClusterNode keeper = bestFor(file.inode().value() + span * SPREAD);
+    return keeper == null ? self : keeper.id();
+  }
+
+  private @Nullable ClusterNode bestFor(long key) {
+    ClusterNode keeper = null;
     double best = Double.NEGATIVE_INFINITY;
     for (ClusterNode host : metadata.recentNodes()) {
-      double rank = weightedRank(file, host);
+      double rank = weightedRank(key, host);
       if (host.isLender() && rank > best) {
-        keeper = host.id();
+        keeper = host;
         best = rank;
       }
     }
@@ -114,14 +143,17 @@ final class Peers {
   List<NodeId> spares(InodeId file) {
     return metadata.recentNodes().stream()
         .filter(ClusterNode::isLender)
-        .sorted(Comparator.comparingDouble(host -> -weightedRank(file, host)))
+        .sorted(Comparator.comparingDouble(host -> -weightedRank(file.value(), host)))
         .skip(1)
         .map(ClusterNode::id)
         .filter(host -> !host.equals(self))
         .toList();
   }
 
-  /** Has a host begin a replica for a prefetch. Returns it; none if the host has no room. */
+  /**
+   * Has a host begin a replica, for a prefetch with room for the whole file. Returns it; none if
+   * the host has no room.
+   */
   List<CachedAt> loadAt(NodeId host, InodeId file, long ticket) {
     Load.Builder load = Load.newBuilder().setReplica(own(file, 0)).setTicket(ticket);
     try {
@@ -134,13 +166,13 @@ final class Peers {
     }
   }
 
-  private static double weightedRank(InodeId file, ClusterNode host) {
-    double uniform = (rank(file, host.id()) >>> 11) * 0x1.0p-53;
+  private static double weightedRank(long key, ClusterNode host) {
+    double uniform = (rank(key, host.id()) >>> 11) * 0x1.0p-53;
     return (host.capacityBytes() + 1) / -Math.log(uniform);
   }
 
-  private static long rank(InodeId inode, NodeId host) {
-    return new SplittableRandom(inode.value() * SPREAD + host.value()).nextLong();
+  private static long rank(long key, NodeId host) {
+    return new SplittableRandom(key * SPREAD + host.value()).nextLong();
   }
 
   CachedAt own(InodeId inode, long number) {
@@ -212,7 +244,7 @@ final class Peers {
         .toList();
   }
 
-  /** Has the trackers remember whole replicas of this host. */
+  /** Has the trackers remember replicas of this host. */
   void announce(List<CachedReplica> replicas) {
     byTracker(replicas, living())
         .forEach((host, all) -> inBatches(host, all, some -> announce(host, some)));

@@ -12,6 +12,7 @@ import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.Prefetch;
 import io.regionfs.store.CachedReplica;
+import io.regionfs.store.PieceClaim;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
@@ -21,9 +22,11 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -105,6 +108,11 @@ final class Prefetches implements AutoCloseable {
                 CacheReply.newBuilder()
                     .addAllOutcomes(asked.stream().map(Task::progress).toList())
                     .build());
+  }
+
+  private static FsException noRoom() {
+    return new FsException(
+        Errno.ENOSPC, "the host has no free memory for it: remove files, or give it more --memory");
   }
 
   boolean isEmpty() {
@@ -206,13 +214,12 @@ final class Prefetches implements AutoCloseable {
       if (!file.hasOrigin() || file.size() == 0 || file.size() > CachedReplica.PIECE_BYTES) {
         return null;
       }
-      CachedReplica begun = files.begin(file, key.ticket);
+      CachedReplica begun = files.admit(PieceClaim.prefetch(file, key.ticket));
       replica = begun;
       return begun == null || begun.isWhole() ? null : begun;
     }
 
-    /** Returns the file's size, or 0 if only another host has it. */
-    private long fetch(Batch batch) {
+    private void requireAsked() {
       if (environment.nanos() - askedNanos > ABANDONED_NANOS) {
         CachedReplica begun = replica;
         if (begun != null) {
@@ -220,6 +227,11 @@ final class Prefetches implements AutoCloseable {
         }
         throw new FsException(Errno.ETIMEDOUT, "the command has paused: run it again");
       }
+    }
+
+    /** Returns the file's size, or 0 if this host does not have all of it. */
+    private long fetch(Batch batch) {
+      requireAsked();
       Attributes file = metadata.attributes(key.inode);
       if (!file.isSealed()) {
         throw new FsException(
@@ -234,38 +246,68 @@ final class Prefetches implements AutoCloseable {
       if (file.hasOrigin()) {
         batch.join();
       }
+      if (files.peers().isSpread(file) && !files.origins().couldHold(file.size())) {
+        loadSpread(file);
+        return 0;
+      }
       boolean leftToKeeper = tooLarge.contains(key.ticket) && files.origins().leavesToKeeper(file);
       if (leftToKeeper && loadElsewhere(file)) {
         return 0;
       }
-      if (loadHere(file)) {
+      if (loadHere(PieceClaim.prefetch(file, key.ticket))) {
         return file.size();
       }
       if ((leftToKeeper || !loadElsewhere(file)) && !spillOver(file)) {
-        throw new FsException(
-            Errno.ENOSPC,
-            "the host has no free memory for it: remove files, or give it more --memory");
+        throw noRoom();
       }
       return 0;
     }
 
     /** Returns false if this host has no room. */
-    private boolean loadHere(Attributes file) {
-      CachedReplica filling = replica;
-      if (filling == null || filling.isEvicted()) {
-        filling = files.begin(file, key.ticket);
-        replica = filling;
+    private boolean loadHere(PieceClaim claim) {
+      CachedReplica filling = files.admit(claim);
+      if (filling == null) {
+        return false;
       }
-      if (filling != null && !filling.isWhole()) {
-        files.fetchOf(filling).complete();
+      replica = filling;
+      for (int piece = claim.first(); piece < claim.end(); piece++) {
+        while (filling.awaits(piece)) {
+          files.fetchOf(filling).fetchNow(piece);
+        }
       }
-      return filling != null && !filling.isEvicted();
+      return IntStream.range(claim.first(), claim.end()).allMatch(filling::has);
+    }
+
+    /** Loads each piece at its keeper, or here if that is full. */
+    private void loadSpread(Attributes file) {
+      try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
+        List<Integer> firsts = IntStream.range(0, files.streams()).boxed().toList();
+        CompletableFuture<Void> all =
+            FetchThreads.forEach(
+                firsts, first -> loadShare(file, first, upstream), files.demanded());
+        environment.await(all);
+        all.getNow(null);
+      } catch (InterruptedException e) {
+        throw SealedFiles.interrupted(file.inode(), e);
+      } catch (CompletionException e) {
+        throw SealedFiles.failure(e);
+      }
+    }
+
+    private void loadShare(Attributes file, int first, Upstream upstream) {
+      for (int piece = first; piece < CachedReplica.piecesOf(file); piece += files.streams()) {
+        requireAsked();
+        if (upstream.awaitPeer(piece) == null
+            && !loadHere(PieceClaim.prefetch(file, piece, key.ticket))) {
+          throw noRoom();
+        }
+      }
     }
 
     /** A cache may be larger than one host. What counts is that its files leave the origin. */
     private boolean loadElsewhere(Attributes file) {
       try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
-        return file.hasOrigin() && upstream.awaitPeer();
+        return file.hasOrigin() && upstream.awaitPeers();
       }
     }
 
@@ -281,7 +323,7 @@ final class Prefetches implements AutoCloseable {
         if (!copies.isEmpty()) {
           try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
             upstream.joined(copies);
-            return upstream.awaitPeer();
+            return upstream.awaitPeers();
           }
         }
         refused.merge(asked, file.size(), Math::min);

@@ -36,7 +36,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ol>
  *   <li>holds the whole replicas of files whose hosts have ended, so that they are not evicted,
- *   <li>announces the whole replicas to their trackers,
+ *   <li>announces replicas to their trackers, except those that are being fetched: a new tracker
+ *       could put such a one before the host that it waits for,
  *   <li>asks the primaries which of the files they do not have, and the service about only these,
  *   <li>evicts the replicas of removed files, and has {@link Restores} bring back lost ones.
  * </ol>
@@ -158,7 +159,7 @@ final class ReplicaAudit implements AutoCloseable {
     replica.setLastCopy(true);
     restores.demand(replica);
     round.runWithin(SOON);
-    return !replica.isEvicted();
+    return replica.isWhole() && !replica.isEvicted();
   }
 
   private void runRound() {
@@ -180,7 +181,8 @@ final class ReplicaAudit implements AutoCloseable {
   }
 
   private void audit(List<CachedReplica> replicas) {
-    peers.announce(replicas.stream().filter(CachedReplica::isWhole).toList());
+    peers.announce(
+        replicas.stream().filter(one -> one.isWhole() || !files.isFetching(one)).toList());
     Set<CachedReplica> lost = ConcurrentHashMap.newKeySet();
     Set<CachedReplica> suspects = suspects(replicas);
     forEach(suspects, replica -> examine(replica, lost));
@@ -231,7 +233,7 @@ final class ReplicaAudit implements AutoCloseable {
     replica.seen(file);
     boolean last = replica.isWhole() && !file.hasOrigin() && restores.isLost(file);
     replica.setLastCopy(last);
-    if (last) {
+    if (replica.isLastCopy() && last) {
       lost.add(replica);
     } else if (files.needsNoReplica(file)) {
       boolean unused = cached.evict(replica);

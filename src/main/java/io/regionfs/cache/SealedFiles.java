@@ -18,7 +18,9 @@ import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
+import io.regionfs.store.PieceClaim;
 import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
@@ -32,6 +34,9 @@ import org.jspecify.annotations.Nullable;
  * CacheCalls} answers other hosts. Safe for use by many threads.
  */
 public final class SealedFiles implements SealedCache, AutoCloseable {
+  /** After this time without a read, a fetch ends and forgets its peers. */
+  private static final Duration IDLE = Duration.ofSeconds(10);
+
   private final Environment environment;
   private final LentMemory memory;
   private final CachedReplicas cached;
@@ -47,6 +52,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   private final Prefetches prefetches;
   private final CacheCalls calls;
   private final OriginFiles origins;
+  private final PieceAdmission admission;
 
   /**
    * The parts of a node that the cache borrows.
@@ -78,6 +84,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     this.peers = new Peers(environment, host.self, host.metadata, host.peers);
     this.threads = new FetchThreads(environment, regions);
     this.origins = new OriginFiles(host, this);
+    this.admission = new PieceAdmission(this, cached);
     this.audit = new ReplicaAudit(host, this);
     this.prefetches = new Prefetches(environment, host.metadata, this);
     this.calls = new CacheCalls(this, cached, audit, prefetches);
@@ -107,6 +114,15 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   /** For work that somebody waits for. */
   Executor demanded() {
     return threads.demanded();
+  }
+
+  PieceAdmission admission() {
+    return admission;
+  }
+
+  /** As {@link FetchThreads#streams}. */
+  int streams() {
+    return threads.streams();
   }
 
   Peers peers() {
@@ -155,14 +171,17 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
         : regions.readSmall(List.of(file.inode()), file.home()).get(file.inode());
   }
 
-  /** As {@link CachedReplicas#findOrCreate}. Its bytes come when its {@link Fetch} is asked. */
-  @Nullable CachedReplica begin(Attributes file, long ticket) {
+  /** As {@link CachedReplicas#admit}. The bytes come when the {@link Fetch} is asked. */
+  @Nullable CachedReplica admit(PieceClaim claim) {
     if (!lends || memory.isDraining()) {
       return null;
     }
     CachedReplica replica =
-        cached.findOrCreate(file, ticket, file.hasOrigin() ? origins.describe(file) : null);
-    audit.onReplicaBegun();
+        cached.admit(
+            claim, claim.file().hasOrigin() ? origins.describe(claim.file(), claim.first()) : null);
+    if (replica != null) {
+      audit.onReplicaBegun();
+    }
     return replica;
   }
 
@@ -178,9 +197,19 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
                 () -> fetches.remove(key)));
   }
 
+  boolean isFetching(CachedReplica replica) {
+    return fetches.containsKey(replica.number());
+  }
+
   /** Frees what finished fetches and silent hosts have left. Returns whether more is to come. */
   boolean sweep() {
-    fetches.values().forEach(Fetch::endIfOver);
+    long since = environment.nanos() - IDLE.toNanos();
+    fetches.values().forEach(fetch -> fetch.endIfIdle(since));
+    for (CachedReplica replica : cached.all()) {
+      if (!replica.isWhole() && !isFetching(replica)) {
+        cached.releaseIfUnused(replica, since);
+      }
+    }
     if (fetches.isEmpty()) {
       threads.freeBuffers();
     }

@@ -7,42 +7,38 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.Memory;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
 import java.time.Instant;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An open sealed file. The first read begins a cached replica. Without room for one, or after its
- * eviction, reads go to the replicas of other hosts or to the file's source.
+ * An open sealed file. A read waits for the pieces that {@link PieceAdmission} gets memory for. Of
+ * other pieces it fetches only its own bytes, from other hosts' replicas or the file's source.
  */
 final class SealedRegion extends ReadOnlyRegion {
-  private static final long RELOAD_NANOS = TimeUnit.SECONDS.toNanos(10);
-
   private final SealedFiles files;
   private final CachedReplicas cached;
   private final Attributes file;
   private final Upstream upstream;
 
-  /** Whether this open has been counted, and has had its chance of a replica. */
-  private volatile boolean begun;
-
-  private volatile long triedNanos;
+  /** Whether this open has been counted. */
+  private final AtomicBoolean counted = new AtomicBoolean();
 
   SealedRegion(SealedFiles files, CachedReplicas cached, Attributes file) {
     super(file);
     this.files = files;
     this.cached = cached;
     this.file = file;
-    this.triedNanos = files.environment().nanos();
     this.upstream = new Upstream(files, file, 0, 0);
     CachedReplica replica = cached.find(file.inode());
     if (replica != null) {
       cached.onOpened(replica);
     }
     if (replica != null && replica.isWhole()) {
-      begun = true;
+      counted.set(true);
       cached.counts().hits().increment();
     }
   }
@@ -50,67 +46,73 @@ final class SealedRegion extends ReadOnlyRegion {
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
     int count = readable(offset, length, staging);
-    if (count > 0 && !readCached(offset, count, staging)) {
-      upstream.read(offset, count, staging);
+    if (count > 0) {
+      countMiss();
+      files.admission().onRead(file, offset, count);
+    }
+    // Each part arrives at the start of the buffer, so the last one comes first.
+    for (long end = offset + count, start; end > offset; end = start) {
+      start = Math.max(offset, CachedReplica.startOf(CachedReplica.pieceAt(end - 1)));
+      readInPiece(start, (int) (end - start), staging);
+      if (start > offset) {
+        Memory.copy(staging.address(), staging.address() + start - offset, end - start);
+      }
     }
     sink.accept(staging.address(), count);
   }
 
+  private void readInPiece(long offset, int length, TransferBuffer staging) {
+    CachedReplica replica = fetched(offset);
+    if (replica != null && replica.read(offset, length, staging)) {
+      cached.onRead(replica, CachedReplica.pieceAt(offset), length);
+    } else {
+      upstream.read(offset, length, staging);
+    }
+  }
+
   @Override
   public void prepare() {
-    // Many opens may wait for a slow origin, so they wait without a buffer.
-    if (size() > 0 && !hasStart(cached.find(file.inode())) && !hasStart(fetched(0, 1))) {
-      files.withBuffer(buffer -> upstream.read(0, 1, buffer));
+    CachedReplica replica = cached.find(file.inode());
+    if (size() > 0 && (replica == null || !replica.isWhole())) {
+      countMiss();
+      checkVersion();
     }
     files.origins().opened(file.inode());
   }
 
-  private static boolean hasStart(@Nullable CachedReplica replica) {
-    return replica != null && replica.has(0);
+  /** Unless some host has all of this version, the open has to notice a change at the origin. */
+  private void checkVersion() {
+    long start = files.environment().nanos();
+    files.admission().onOpen(file);
+    CachedReplica replica = fetched(0);
+    if (replica != null && replica.isWhole()) {
+      return;
+    }
+    PeerCopy peer = upstream.awaitPeer(0);
+    if (peer == null && (replica == null || !replica.has(0))) {
+      files.origins().checkVersion(file.inode(), start);
+    } else if (peer == null || !peer.isWhole()) {
+      files.origins().checkVersionIfReachable(file.inode());
+    }
   }
 
   private long size() {
     return file.size();
   }
 
-  private boolean readCached(long offset, int length, TransferBuffer staging) {
-    CachedReplica replica = fetched(offset, length);
-    return replica != null && replica.read(offset, length, staging);
-  }
-
-  /** Returns the replica once it has the range, or was evicted; null if this host gets none. */
-  private @Nullable CachedReplica fetched(long offset, int length) {
-    if (!begun) {
-      var unused = files.begin(file, 0);
-      countMiss();
-    }
+  /** Returns the replica once it does not await the piece at this offset; null if there is none. */
+  private @Nullable CachedReplica fetched(long offset) {
     CachedReplica replica = cached.find(file.inode());
-    if (replica == null && file.hasOrigin()) {
-      replica = beginAgain(offset);
-    }
-    if (replica != null && !replica.isWhole()) {
+    if (replica != null && replica.nextAwaited(0) < replica.pieces()) {
       Fetch fetch = files.fetchOf(replica);
-      fetch.await(fetch.need(offset, length));
+      fetch.await(fetch.need(offset, 1));
     }
     return replica;
   }
 
-  /**
-   * An origin is slow, so a file that stays open is loaded again: when it is read from its start,
-   * or after a while. Two files that do not fit together must not evict each other with each read.
-   */
-  private @Nullable CachedReplica beginAgain(long offset) {
-    if (offset != 0 && files.environment().nanos() - triedNanos < RELOAD_NANOS) {
-      return null;
-    }
-    triedNanos = files.environment().nanos();
-    return files.begin(file, 0);
-  }
-
-  private synchronized void countMiss() {
-    if (!begun) {
+  private void countMiss() {
+    if (!counted.get() && !counted.getAndSet(true)) {
       cached.counts().misses().increment();
-      begun = true;
     }
   }
 

@@ -4,20 +4,16 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
-import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
-import io.regionfs.proto.WantRange;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
@@ -32,8 +28,16 @@ final class Upstream implements AutoCloseable {
   /** Up to this size, a file comes whole with one call, and no memory is exposed for it. */
   private static final int SMALL_BYTES = 256 << 10;
 
-  /** A peer may take this long to get a range itself. */
-  private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(20);
+  /** After so many peers without the range, the file's home is quicker. An origin never is. */
+  private static final int MOST_ASKED_FOR_A_PIECE = 8;
+
+  private static final int MOST_ASKED_FOR_LESS = 2;
+
+  /** A reader that has run out of peers asks for new ones so often. */
+  private static final long REJOIN_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** Stands for all keepers of a file that is not spread. */
+  private static final NodeId CHAIN = NodeId.NONE;
 
   private final Environment environment;
   private final SealedFiles files;
@@ -44,8 +48,12 @@ final class Upstream implements AutoCloseable {
   private final AtomicBoolean loading = new AtomicBoolean();
   private final Lock joining;
 
-  /** Null until the tracker was asked. */
-  private volatile @Nullable Queue<Peer> candidates;
+  /** By the keeper of the pieces. */
+  private final Map<NodeId, Candidates> candidates = new ConcurrentHashMap<>();
+
+  private final Map<CachedAt, PeerCopy> copies = new ConcurrentHashMap<>();
+
+  private record Candidates(List<PeerCopy> bestFirst, long namedNanos) {}
 
   private final AtomicReference<@Nullable Region> source = new AtomicReference<>();
 
@@ -63,53 +71,63 @@ final class Upstream implements AutoCloseable {
     this.number = number;
   }
 
-  /** Reads a range within the file to the start of the buffer. */
+  /** Reads a range within one piece to the start of the buffer. */
   void read(long offset, int length, TransferBuffer buffer) {
     long start = environment.nanos();
-    Queue<Peer> left = candidates();
-    for (Peer peer = left.peek(); peer != null; peer = left.peek()) {
-      try {
-        peer.read(offset, length, buffer, start);
+    int piece = CachedReplica.pieceAt(offset);
+    int left =
+        length == CachedReplica.lengthOf(file, piece)
+            ? MOST_ASKED_FOR_A_PIECE
+            : MOST_ASKED_FOR_LESS;
+    for (PeerCopy peer : candidates(piece)) {
+      if (!peer.hasFailed() && peer.read(offset, length, buffer, start)) {
         files.counts().peerBytes().add(length);
         return;
-      } catch (FsException e) {
-        peers.failed(peer.host, e);
-        left.remove(peer);
-        peer.region.close();
+      }
+      if (!peer.hasFailed()
+          && --left == 0
+          && !file.hasOrigin()
+          && peers.living().contains(file.home())) {
+        break;
       }
     }
-    byte[] small = isAllOfSmall(offset, length) ? files.readSmallSource(file) : null;
+    byte[] small = isAllOfSmall(file, length) ? files.readSmallSource(file) : null;
     if (file.hasOrigin()) {
       files.origins().readOrigin(file.inode(), offset, length, buffer, start);
-    } else if (!fill(buffer, small)) {
+      files.origins().loaded(file.inode(), piece, ticket == 0 && !loading.getAndSet(true));
+    } else if (!fill(file, buffer, small)) {
       source().read(offset, length, buffer, ReadSink.into(buffer, length));
     }
     files.counts().sourceBytes().add(length);
-    if (file.hasOrigin() && !loading.getAndSet(true)) {
-      files.origins().loading(file.inode(), ticket);
-    }
   }
 
-  /** Waits until a peer has the whole file. Returns false if none gets it. */
-  boolean awaitPeer() {
-    for (Peer peer : candidates()) {
-      try {
-        for (long offset = 0; offset < file.size(); offset += CachedReplica.PIECE_BYTES) {
-          peer.await(offset, 1, environment.nanos());
-        }
-        return true;
-      } catch (FsException e) {
-        peers.failed(peer.host, e);
+  /** Waits until a peer has the piece, and returns that peer; null if none gets it. */
+  @Nullable PeerCopy awaitPeer(int piece) {
+    long start = environment.nanos();
+    for (PeerCopy peer : candidates(piece)) {
+      if (!peer.hasFailed() && peer.await(CachedReplica.startOf(piece), 1, ticket, start)) {
+        return peer;
       }
     }
-    return false;
+    return null;
   }
 
-  private boolean isAllOfSmall(long offset, int length) {
-    return offset == 0 && length == file.size() && length <= SMALL_BYTES;
+  /** Waits until peers have the whole file. Returns false if they do not get it. */
+  boolean awaitPeers() {
+    for (int piece = 0; piece < CachedReplica.piecesOf(file); piece++) {
+      if (awaitPeer(piece) == null) {
+        return false;
+      }
+    }
+    return true;
   }
 
-  private boolean fill(TransferBuffer buffer, byte @Nullable [] whole) {
+  static boolean isAllOfSmall(Attributes file, int length) {
+    return length == file.size() && length <= SMALL_BYTES;
+  }
+
+  /** Returns false unless these are all bytes of the file. */
+  static boolean fill(Attributes file, TransferBuffer buffer, byte @Nullable [] whole) {
     if (whole == null || whole.length != file.size()) {
       return false;
     }
@@ -118,28 +136,26 @@ final class Upstream implements AutoCloseable {
   }
 
   /** The tracker has been asked for several files at once, and has named these copies. */
-  void joined(List<CachedAt> copies) {
-    if (joining.tryLock()) { // or else another thread is asking
-      try {
-        if (candidates == null) {
-          candidates = queueOf(copies);
-        }
-      } finally {
-        joining.unlock();
-      }
+  void joined(List<CachedAt> named) {
+    candidates.putIfAbsent(CHAIN, candidatesOf(named));
+  }
+
+  private Candidates candidatesOf(List<CachedAt> named) {
+    List<PeerCopy> all = new ArrayList<>();
+    for (CachedAt copy : named) {
+      all.add(copies.computeIfAbsent(copy, key -> new PeerCopy(files, file, key)));
     }
+    return new Candidates(all, environment.nanos());
   }
 
-  private Queue<Peer> queueOf(List<CachedAt> copies) {
-    Queue<Peer> queue = new ConcurrentLinkedQueue<>();
-    copies.forEach(copy -> queue.add(new Peer(copy)));
-    return queue;
-  }
-
-  private Queue<Peer> candidates() {
-    Queue<Peer> known = candidates;
-    if (known != null) {
-      return known;
+  private List<PeerCopy> candidates(int piece) {
+    NodeId keeper = peers.isSpread(file) ? peers.keeperOf(file, piece) : CHAIN;
+    if (keeper.equals(peers.self())) {
+      return List.of();
+    }
+    Candidates known = candidates.get(keeper);
+    if (known != null && !isUsedUp(keeper, known)) {
+      return known.bestFirst;
     }
     try {
       joining.lockInterruptibly();
@@ -147,15 +163,22 @@ final class Upstream implements AutoCloseable {
       throw SealedFiles.interrupted(file.inode(), e);
     }
     try {
-      known = candidates;
-      if (known == null) {
-        known = queueOf(join());
-        candidates = known;
+      known = candidates.get(keeper);
+      if (known == null || isUsedUp(keeper, known)) {
+        known = candidatesOf(keeper.equals(CHAIN) ? join() : peers.loadAt(keeper, file.inode(), 0));
+        candidates.put(keeper, known);
       }
-      return known;
+      return known.bestFirst;
     } finally {
       joining.unlock();
     }
+  }
+
+  /** A link of a chain keeps its peers: a new tracker could name one that waits for it. */
+  private boolean isUsedUp(NodeId keeper, Candidates known) {
+    return (number == 0 || !keeper.equals(CHAIN))
+        && environment.nanos() - known.namedNanos > REJOIN_NANOS
+        && known.bestFirst.stream().allMatch(PeerCopy::hasFailed);
   }
 
   private List<CachedAt> join() {
@@ -163,11 +186,11 @@ final class Upstream implements AutoCloseable {
       return List.of();
     }
     boolean keeperLoads = file.hasOrigin() && (number == 0 || !files.origins().loadsItself());
-    List<CachedAt> copies = new ArrayList<>(peers.join(file, number, ticket, keeperLoads));
-    if (number == 0 && copies.size() > 1) { // it is no link of the chain: all would take the same
-      Collections.rotate(copies, environment.random().nextInt(copies.size()));
+    List<CachedAt> named = new ArrayList<>(peers.join(file, number, ticket, keeperLoads));
+    if (number == 0 && named.size() > 1) { // it is no link of the chain: all would take the same
+      Collections.rotate(named, environment.random().nextInt(named.size()));
     }
-    return copies;
+    return named;
   }
 
   /** As {@link SealedFiles#source}. It closes with this object. */
@@ -188,65 +211,10 @@ final class Upstream implements AutoCloseable {
 
   @Override
   public void close() {
-    Queue<Peer> left = candidates;
-    if (left != null) {
-      left.forEach(peer -> peer.region.close());
-    }
+    copies.values().forEach(PeerCopy::close);
     Region opened = source.get();
     if (opened != null) {
       opened.close();
-    }
-  }
-
-  /** The replica of another host, which may still be fetching. */
-  private final class Peer {
-    private final CachedAt replica;
-    private final NodeId host;
-    private final Region region;
-    private volatile boolean whole;
-
-    @SuppressWarnings("MustBeClosedChecker") // the upstream closes it
-    Peer(CachedAt replica) {
-      this.replica = replica;
-      this.host = new NodeId(replica.getNode());
-      this.region = peers.regions().openCopy(file.inode(), host, replica.getNumber());
-    }
-
-    void read(long offset, int length, TransferBuffer buffer, long since) {
-      boolean small = isAllOfSmall(offset, length) && !peers.isSilent(host);
-      if (small && readSmall(buffer)) {
-        return;
-      }
-      await(offset, length, since);
-      if (!small || !readSmall(buffer)) {
-        region.read(offset, length, buffer, ReadSink.into(buffer, length));
-      }
-    }
-
-    private boolean readSmall(TransferBuffer buffer) {
-      return fill(buffer, peers.regions().readSmallCached(file.inode(), host));
-    }
-
-    /**
-     * What the replica lacks would read as zeros.
-     *
-     * @param since when the caller began to wait for the range, also at other peers
-     */
-    private void await(long offset, int length, long since) {
-      WantRange range =
-          WantRange.newBuilder().setReplica(replica).setOffset(offset).setLength(length).build();
-      long start = environment.nanos();
-      while (!whole) {
-        CacheReply reply = peers.waits().ask(range, environment.nanos() - start);
-        if (reply.getReady()) {
-          whole = reply.getWhole();
-          return;
-        }
-        long now = environment.nanos();
-        if (now - start > STALL_NANOS || now - since > files.origins().patienceNanos(file)) {
-          throw new FsException(Errno.EIO, "node " + host + " does not get the range either");
-        }
-      }
     }
   }
 }

@@ -3,8 +3,8 @@
  *
  * <p>Invariant: a cached replica is no part of a layout, and nothing that hosts know of each
  * other's replicas has to be right. A host reads a range of a peer's replica only after the peer
- * has confirmed that range for that replica's number. Any failure leads to the next peer, and at
- * last to the file's own hosts.
+ * has confirmed that range for that replica's number, and the peer exposes only pieces that it has.
+ * Any failure leads to the next peer, and at last to the file's own hosts.
  */
 @NullMarked
 package io.regionfs.cache;

@@ -19,7 +19,7 @@ public final class OriginRegion extends ReadOnlyRegion {
 
   @Override
   public void prepare() {
-    origins.prepare(file.inode());
+    origins.prepare(file.inode(), Duration.ZERO);
   }
 
   @Override

@@ -23,6 +23,6 @@ public interface Origins {
    */
   void read(InodeId file, long offset, long address, int length, Duration waited);
 
-  /** As {@link Region#prepare}. */
-  void prepare(InodeId file);
+  /** As {@link Region#prepare}: fails as a read would. */
+  void prepare(InodeId file, Duration waited);
 }

@@ -117,7 +117,7 @@ final class LocalOrigin implements AutoCloseable {
       takeOverSoon(cache, file.inode(), path);
       throw new FsException(Errno.ESTALE, origin.shown(path) + " has changed");
     }
-    loadedBytes.add(range.getLength());
+    loadedBytes.add(range.getOpens() ? 0 : range.getLength());
   }
 
   /** The read must not wait for this, because the commit waits for the reader's kernel. */

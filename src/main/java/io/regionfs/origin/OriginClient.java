@@ -135,8 +135,7 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   @Override
   public void read(InodeId file, long offset, long address, int length, Duration waited) {
-    Duration limit =
-        timeout == null ? null : longer(timeout.minus(waited), timeout.dividedBy(LEAST_SHARE));
+    Duration limit = leftAfter(waited);
     for (int done = 0; done < length; ) {
       OriginRead.Builder rest =
           OriginRead.newBuilder().setOffset(offset + done).setLength(length - done);
@@ -146,13 +145,17 @@ public final class OriginClient implements Origins, AutoCloseable {
     }
   }
 
+  private @Nullable Duration leftAfter(Duration waited) {
+    return timeout == null ? null : longer(timeout.minus(waited), timeout.dividedBy(LEAST_SHARE));
+  }
+
   @Override
-  public void prepare(InodeId file) {
+  public void prepare(InodeId file, Duration waited) {
     OriginRead first =
         OriginRead.newBuilder().setLength(1).setOpens(true).setCached(program).build();
     long scratch = Memory.allocate(1);
     try (Destination destination = new Destination(scratch)) {
-      int unused = readSome(file, first, destination, timeout);
+      int unused = readSome(file, first, destination, leftAfter(waited));
     } finally {
       Memory.free(scratch);
     }

@@ -3,11 +3,11 @@ package io.regionfs.store;
 /**
  * The cached replicas of a host, and counts since its node started.
  *
- * @param bytes that the replicas take, or will take when they are whole
+ * @param bytes of the pieces that are present or being fetched
  * @param heldBytes those of them that cannot be given up now, and so count as used
  * @param hits opens of sealed files that found a whole replica here
  * @param misses opens that had to get bytes from elsewhere
- * @param evictions replicas that were given up for lack of memory
+ * @param evictions replicas that were given up, wholly or in part, for lack of memory
  * @param peerBytes read from the cached replicas of other hosts
  * @param sourceBytes read from where the files are kept
  */

@@ -7,12 +7,17 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import java.util.BitSet;
+import io.regionfs.store.CachedPiece.State;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The bytes of a sealed file in free memory of this host. It is filled piece by piece, in any
- * order, and can be evicted at any time unless it {@linkplain #isHeld is held}. Safe for use by
+ * The bytes of a sealed file in free memory of this host. Its pieces are admitted, stored and
+ * evicted one by one, in any order, except while it {@linkplain #isHeld is held}. Safe for use by
  * many threads.
  */
 public final class CachedReplica {
@@ -21,14 +26,27 @@ public final class CachedReplica {
 
   private final CachedReplicas owner;
   private final LentRegion region;
+  private final PieceMemory memory;
   private final long number;
   private final int pieces;
   private volatile Attributes file;
 
   @GuardedBy("this")
-  private final BitSet present = new BitSet();
+  private final Map<Integer, CachedPiece> admitted = new HashMap<>(2);
 
-  private volatile int presentCount;
+  @GuardedBy("this")
+  private final NavigableSet<Integer> awaited = new TreeSet<>();
+
+  // These change under the monitor.
+  private volatile long bytes;
+  private volatile long presentBytes;
+  private volatile long evictedPieces;
+
+  /** When it was last opened or claimed. Guarded by the owner's monitor, as the next field is. */
+  long usedNanos;
+
+  /** When all of its pieces last counted as used. */
+  long renewedNanos;
 
   /** Threads in {@link #passThrough}. They hold the replica, so the kernel gets no evicted one. */
   private volatile int passing;
@@ -41,24 +59,28 @@ public final class CachedReplica {
   private volatile long ticket;
 
   private final @Nullable InodeId cache;
-  private volatile boolean duplicate;
 
   /**
-   * Describes the replica of a file that has an origin.
+   * Describes pieces of a file that has an origin.
    *
    * @param top the top directory of the file's cache
+   * @param duplicate whether another host keeps them for the cluster
    */
   public record OfCache(InodeId top, boolean duplicate) {}
 
   CachedReplica(
       CachedReplicas owner, Attributes file, @Nullable OfCache cached, LentRegion region) {
     this.cache = cached == null ? null : cached.top;
-    this.duplicate = cached != null && cached.duplicate;
+    this.memory = region.keepPieces();
     this.owner = owner;
     this.file = file;
     this.region = region;
     this.number = region.slot().copyNumber();
-    this.pieces = pieceAt(file.size() - 1) + 1;
+    this.pieces = piecesOf(file);
+  }
+
+  public static int piecesOf(Attributes file) {
+    return pieceAt(file.size() - 1) + 1;
   }
 
   public static int pieceAt(long offset) {
@@ -70,6 +92,10 @@ public final class CachedReplica {
   }
 
   public int lengthOf(int piece) {
+    return lengthOf(file, piece);
+  }
+
+  public static int lengthOf(Attributes file, int piece) {
     return (int) Math.min(PIECE_BYTES, file.size() - startOf(piece));
   }
 
@@ -99,72 +125,121 @@ public final class CachedReplica {
     return region;
   }
 
-  /** The memory that it takes when it is whole. */
+  /** The memory of its present and awaited pieces. */
   public long bytes() {
-    return Pages.up(file.size());
+    return bytes;
   }
 
   public long presentBytes() {
-    return Math.min(file.size(), startOf(presentCount));
+    return presentBytes;
+  }
+
+  /** How many pieces it has lost. */
+  public long evictedPieces() {
+    return evictedPieces;
   }
 
   public boolean isWhole() {
-    return presentCount == pieces;
+    return presentBytes == file.size();
   }
 
+  /** Whether it has ended, with all of its pieces. */
   public boolean isEvicted() {
     return evicted;
   }
 
-  public synchronized boolean has(int piece) {
-    return present.get(piece);
+  synchronized @Nullable CachedPiece piece(int index) {
+    return admitted.get(index);
   }
 
-  /** The first piece from this one on that is missing; at least {@link #pieces} if none is. */
-  public synchronized int nextMissing(int from) {
-    return present.nextClearBit(from);
+  /** The present and the awaited ones. */
+  synchronized List<CachedPiece> admitted() {
+    return admitted.values().stream().filter(piece -> piece.state != State.EVICTED).toList();
   }
 
-  /** It fills no huge page. */
-  private boolean isSmall() {
-    return file.size() < PIECE_BYTES;
+  private State stateOf(int index) {
+    CachedPiece piece = piece(index);
+    return piece == null || evicted ? State.EVICTED : piece.state;
   }
 
-  /** Stores a piece. If that fails, as when the machine has no memory, the replica is evicted. */
-  public void put(int piece, long address) {
-    try {
-      if (isSmall()) {
-        region.storeWhole(address, lengthOf(piece));
-      } else {
-        region.write(startOf(piece), lengthOf(piece), new MemorySource(address));
+  public boolean has(int piece) {
+    return stateOf(piece) == State.PRESENT;
+  }
+
+  public boolean hasRange(long offset, int length) {
+    for (int piece = pieceAt(offset); startOf(piece) < offset + length; piece++) {
+      if (!has(piece)) {
+        return false;
       }
+    }
+    return true;
+  }
+
+  /** Whether the piece has memory, and is still to be fetched. */
+  public boolean awaits(int piece) {
+    return stateOf(piece) == State.AWAITED;
+  }
+
+  public boolean isAdmitted(int piece) {
+    return stateOf(piece) != State.EVICTED;
+  }
+
+  /** The first piece from this one on that it {@link #awaits}; {@link #pieces} if there is none. */
+  public synchronized int nextAwaited(int from) {
+    Integer next = awaited.ceiling(from);
+    return next == null || evicted ? pieces : next;
+  }
+
+  synchronized CachedPiece admit(int index) {
+    CachedPiece piece = new CachedPiece(this, index);
+    admitted.put(index, piece);
+    awaited.add(index);
+    bytes += piece.bytes();
+    return piece;
+  }
+
+  /**
+   * Stores an awaited piece. If that fails, as when the machine has no memory, the replica is
+   * evicted.
+   */
+  public void put(int index, long address) {
+    CachedPiece piece = piece(index);
+    if (piece == null) {
+      return;
+    }
+    try {
+      memory.store(startOf(index), lengthOf(index), address, () -> piece.state == State.AWAITED);
     } catch (FsException e) {
       owner.failed(this, e);
       return;
     }
     synchronized (this) {
-      present.set(piece);
-      presentCount = present.cardinality();
+      if (piece.state == State.AWAITED) {
+        piece.state = State.PRESENT;
+        awaited.remove(index);
+        presentBytes += lengthOf(index);
+      }
     }
   }
 
   /**
-   * Copies a range of pieces that are present to the start of the buffer. The caller must not get
-   * the replica's own memory: if it wrote that to a file, it could have to evict the replica.
+   * Copies a range within one piece to the start of the buffer. The caller must not get the
+   * replica's own memory: if it wrote that to a file, it could have to evict the replica.
    *
-   * @return false if the replica was evicted
+   * @return false if the piece is not present
    */
   public boolean read(long offset, int length, TransferBuffer buffer) {
-    if (evicted) {
+    CachedPiece piece = piece(pieceAt(offset));
+    if (evicted || piece == null || piece.state != State.PRESENT) {
       return false;
     }
     try {
-      if (isSmall()) {
+      if (file.size() < PIECE_BYTES) {
         region.readUnmapped(offset, length, buffer.address());
       } else {
         region.read(offset, length, buffer, ReadSink.into(buffer, length));
       }
-      return true;
+      return piece.state == State.PRESENT; // otherwise a hole may have been read
     } catch (FsException e) {
       if (evicted) {
         return false;
@@ -203,7 +278,7 @@ public final class CachedReplica {
 
   public void setLastCopy(boolean now) {
     synchronized (this) {
-      if (lastCopy == now) {
+      if (lastCopy == now || (now && !isWhole())) {
         return;
       }
       lastCopy = now;
@@ -220,18 +295,9 @@ public final class CachedReplica {
     return cache;
   }
 
-  /** Whether the file has an origin, and another host keeps it for the cluster. */
-  boolean isDuplicate() {
-    return duplicate;
-  }
-
-  void setNoDuplicate() {
-    duplicate = false;
-  }
-
   /** For a failed fetch, so that an origin that is gone does not displace what is cached. */
   public void evictIfEmpty() {
-    if (presentCount == 0) {
+    if (presentBytes == 0) {
       boolean unused = owner.evict(this);
     }
   }
@@ -252,6 +318,26 @@ public final class CachedReplica {
     }
     evicted = true;
     return true;
+  }
+
+  /** Returns false if the replica is held. Otherwise the caller frees the piece, or the replica. */
+  synchronized boolean tryEvict(CachedPiece piece) {
+    if (piece.state == State.EVICTED || isHeld()) {
+      return false;
+    }
+    presentBytes -= piece.state == State.PRESENT ? lengthOf(piece.index) : 0;
+    piece.state = State.EVICTED;
+    awaited.remove(piece.index);
+    bytes -= piece.bytes();
+    evictedPieces++;
+    return true;
+  }
+
+  void free(CachedPiece piece) {
+    memory.free(startOf(piece.index), startOf(piece.index) + piece.bytes());
+    synchronized (this) {
+      admitted.remove(piece.index);
+    }
   }
 
   synchronized void evictAnyway() {

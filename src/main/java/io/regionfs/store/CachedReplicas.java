@@ -1,10 +1,10 @@
 package io.regionfs.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
+import io.regionfs.store.PieceClaim.Reason;
 import io.regionfs.threads.DeferredTask;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
@@ -30,8 +30,8 @@ import org.slf4j.LoggerFactory;
  * The cached replicas of this host. They borrow the memory that the {@link Budget} has left, and
  * are evicted when regions need it. They end with this process.
  *
- * <p>The monitor guards which replicas exist, and comes before that of a replica. An evicted
- * replica's memory is freed without it, by a thread that may hold the lock of an ordinary region.
+ * <p>The monitor guards which replicas and pieces exist, and comes before that of a replica.
+ * Evicted memory is freed without it, by a thread that may hold the lock of an ordinary region.
  */
 public final class CachedReplicas implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(CachedReplicas.class);
@@ -39,11 +39,18 @@ public final class CachedReplicas implements AutoCloseable {
   /** How often memory is given to programs that write by passthrough, and so ask nobody. */
   private static final Duration TRIM_PERIOD = Duration.ofMillis(100);
 
+  /** How long a piece that was read ahead waits for its reader. */
+  private static final long EXPECTED_NANOS = Duration.ofSeconds(2).toNanos();
+
+  /** For each piece of a replica, so much time passes before an open renews them all again. */
+  private static final long RENEWAL_NANOS = 20_000;
+
   private final LentMemoryOptions options;
   private final Fabric fabric;
   private final RegionContext host;
 
   private final Counts counts = new Counts();
+  private final FetchCredit credit = new FetchCredit();
   private final LongAdder evictions = new LongAdder();
   private final Map<InodeId, CachedReplica> replicas = new ConcurrentHashMap<>();
 
@@ -126,77 +133,129 @@ public final class CachedReplicas implements AutoCloseable {
     return counts;
   }
 
-  /** A program has opened the file. */
-  public synchronized void onOpened(CachedReplica replica) {
-    order.used(replica);
+  public FetchCredit credit() {
+    return credit;
   }
 
-  /** The replica gets its bytes from the origin, so no other host has them. */
-  public synchronized void onLoadFromOrigin(CachedReplica replica) {
-    if (replica.isDuplicate()) {
-      replica.setNoDuplicate();
-      order.reclassified(replica);
+  /** A program has opened the file. The kernel or a peer may read a whole replica unseen. */
+  public synchronized void onOpened(CachedReplica replica) {
+    long now = host.environment().nanos();
+    replica.usedNanos = now;
+    if (replica.isWhole() && now - replica.renewedNanos >= (replica.pieces() - 1) * RENEWAL_NANOS) {
+      replica.renewedNanos = now;
+      replica.admitted().forEach(order::used);
+    }
+  }
+
+  /** So many bytes of a piece were of use. */
+  public synchronized void onRead(CachedReplica replica, int index, int length) {
+    CachedPiece piece = replica.piece(index);
+    if (piece != null) {
+      piece.unreadBytes = Math.max(0, piece.unreadBytes - length);
+      order.used(piece);
+    }
+  }
+
+  /** The piece gets its bytes from the origin, so no other host has them. */
+  public synchronized void onLoadFromOrigin(CachedReplica replica, int index) {
+    CachedPiece piece = replica.piece(index);
+    if (piece != null && piece.duplicate) {
+      piece.duplicate = false;
+      order.reclassified(piece, piece.unreadBytes == 0);
     }
   }
 
   /**
-   * Returns the file's replica, and makes an empty one if there is none. Other replicas are evicted
-   * for it only if that makes enough room.
+   * Gives memory to all pieces of the claim, or to none. Other pieces are evicted only if that
+   * makes enough room. Returns the file's replica, which is made if there is none.
    *
-   * @param file sealed, and not empty
-   * @param ticket as in {@link CachedReplica#askedForBy}; 0: a program reads the file
    * @param cached null unless the file has an origin
-   * @return null if there is no room
+   * @return null if the claim is refused
    */
-  public @Nullable CachedReplica findOrCreate(
-      Attributes file, long ticket, CachedReplica.@Nullable OfCache cached) {
-    List<CachedReplica> evicted = new ArrayList<>();
+  public @Nullable CachedReplica admit(PieceClaim claim, CachedReplica.@Nullable OfCache cached) {
+    List<Runnable> freeing = new ArrayList<>();
     try {
-      return findOrCreate(file, ticket, cached, evicted);
+      return admit(claim, cached, freeing);
     } catch (IOException | FsException e) {
-      LOG.warn("File {} gets no cached copy: {}", file.inode(), e.getMessage());
+      LOG.warn("File {} gets no cached copy: {}", claim.file().inode(), e.getMessage());
       return null;
     } finally {
-      evicted.forEach(this::free);
+      freeing.forEach(Runnable::run);
       requestTrim();
     }
   }
 
-  private synchronized @Nullable CachedReplica findOrCreate(
-      Attributes file,
-      long ticket,
-      CachedReplica.@Nullable OfCache cached,
-      List<CachedReplica> evicted)
+  private synchronized @Nullable CachedReplica admit(
+      PieceClaim claim, CachedReplica.@Nullable OfCache cached, List<Runnable> freeing)
       throws IOException {
-    CachedReplica replica = find(file.inode());
-    if (replica == null && mayCreate(file)) {
-      long needed = excessBytes() + Pages.up(file.size());
-      Predicate<CachedReplica> ofPrefetch = one -> ticket != 0 && one.ticket() == ticket;
-      List<CachedReplica> victims = victims(needed, ofPrefetch);
-      if (bytesOf(victims) < needed && cached != null && !cached.duplicate()) {
-        victims = victims(needed, ofPrefetch.and(one -> !one.isDuplicate()));
-      }
-      if (bytesOf(victims) >= needed && evict(victims, evicted) >= needed) {
-        replica = new CachedReplica(this, file, cached, memory().newRegion(file.inode()));
-        replica.askedForBy(ticket);
-        bytes.addAndGet(replica.bytes());
-        order.added(replica);
-        replicas.put(file.inode(), replica);
-      }
+    InodeId inode = claim.file().inode();
+    CachedReplica replica = find(inode);
+    if (closed
+        || (replica == null && (leaving.contains(inode) || HeapLimit.ofProcess().isFull()))
+        || !makeRoom(claim, replica, cached != null && !cached.duplicate(), freeing)) {
+      return null;
     }
-    if (replica != null && ticket != 0) {
-      replica.askedForBy(ticket);
-      order.used(replica);
+    long now = host.environment().nanos();
+    if (replica == null) {
+      replica = new CachedReplica(this, claim.file(), cached, memory().newRegion(inode));
+      replica.renewedNanos = now;
+      replicas.put(inode, replica);
+    }
+    replica.usedNanos = now;
+    if (claim.ticket() != 0) {
+      replica.askedForBy(claim.ticket());
+    }
+    for (int index = claim.first(); index < claim.end(); index++) {
+      CachedPiece piece = replica.piece(index);
+      if (piece != null) {
+        order.used(piece);
+        continue;
+      }
+      piece = replica.admit(index);
+      piece.duplicate = cached != null && cached.duplicate();
+      piece.unreadBytes = claim.ticket() != 0 ? 0 : replica.lengthOf(index);
+      piece.expectedUntilNanos = now + (claim.reason() == Reason.AHEAD ? EXPECTED_NANOS : 0);
+      bytes.addAndGet(piece.bytes());
+      order.added(piece, claim.ticket() != 0);
     }
     return replica;
   }
 
+  /**
+   * @param only whether the pieces would be the cluster's only ones of a file with an origin
+   */
   @GuardedBy("this")
-  private boolean mayCreate(Attributes file) {
-    return !closed
-        && !leaving.contains(file.inode())
-        && file.size() <= roomBytes()
-        && !HeapLimit.ofProcess().isFull();
+  private boolean makeRoom(
+      PieceClaim claim, @Nullable CachedReplica own, boolean only, List<Runnable> freeing) {
+    long more = 0;
+    for (int index = claim.first(); index < claim.end(); index++) {
+      CachedPiece piece = own == null ? null : own.piece(index);
+      more += piece == null ? Pages.up(CachedReplica.lengthOf(claim.file(), index)) : 0;
+      if (more > roomBytes() || (piece != null && piece.state == CachedPiece.State.EVICTED)) {
+        return false;
+      }
+    }
+    long needed = more == 0 ? 0 : excessBytes() + more;
+    List<CachedPiece> victims = needed <= 0 ? List.of() : victims(claim, needed, only);
+    return bytesOf(victims) >= needed
+        && (claim.reason() == Reason.NEEDED || credit.covers(victims))
+        && evict(victims, own, freeing) >= needed;
+  }
+
+  @GuardedBy("this")
+  private List<CachedPiece> victims(PieceClaim claim, long needed, boolean only) {
+    if (claim.ticket() == 0) {
+      long now = host.environment().nanos();
+      return claim.reason() == Reason.TOUCHED || needed > bytes.get() - heldBytes
+          ? List.of()
+          : order.victims(needed, one -> false, one -> one.isExpected(now));
+    }
+    Predicate<CachedPiece> ofPrefetch = one -> one.replica.ticket() == claim.ticket();
+    List<CachedPiece> victims = order.victims(needed, ofPrefetch.or(claim::includes), one -> false);
+    return bytesOf(victims) >= needed || !only
+        ? victims
+        : order.victims(
+            needed, ofPrefetch.and(one -> !one.duplicate).or(claim::includes), one -> false);
   }
 
   @GuardedBy("this")
@@ -225,43 +284,41 @@ public final class CachedReplicas implements AutoCloseable {
     return budget.usedBytes() + uncountedBytes + bytes.get() - budget.limitBytes();
   }
 
-  /** The first replicas to go, which have so many bytes unless there are no more. */
-  @GuardedBy("this")
-  private List<CachedReplica> victims(long needed, Predicate<CachedReplica> spared) {
-    List<CachedReplica> victims = new ArrayList<>();
-    long found = 0;
-    for (CachedReplica replica : order.victims()) {
-      if (found >= needed) {
-        break;
-      }
-      if (!spared.test(replica) && !replica.isHeld()) {
-        victims.add(replica);
-        found += replica.bytes();
-      }
-    }
-    return victims;
-  }
-
-  private static long bytesOf(Collection<CachedReplica> some) {
-    return some.stream().mapToLong(CachedReplica::bytes).sum();
+  private static long bytesOf(List<CachedPiece> some) {
+    return some.isEmpty() ? 0 : some.stream().mapToLong(CachedPiece::bytes).sum();
   }
 
   /**
-   * Returns the bytes that no longer count.
+   * Returns the bytes that no longer count. A replica ends with its last piece.
    *
-   * @param evicted gets the replicas that the caller has to {@link #free}
+   * @param growing stays even so, because it is about to get another piece
+   * @param freeing gets what the caller has to run without the monitor
    */
   @GuardedBy("this")
-  private long evict(List<CachedReplica> victims, List<CachedReplica> evicted) {
+  private long evict(
+      List<CachedPiece> victims, @Nullable CachedReplica growing, List<Runnable> freeing) {
     long freed = 0;
-    for (CachedReplica victim : victims) {
+    for (CachedPiece victim : victims) {
+      CachedReplica replica = victim.replica;
+      boolean first = replica.isWhole() || replica.evictedPieces() == 0;
       if (remove(victim)) {
-        evicted.add(victim);
-        evictions.increment();
+        credit.payFor(victim);
+        evictions.add(first ? 1 : 0);
         freed += victim.bytes();
+        boolean ended = replica.bytes() == 0 && !replica.equals(growing) && remove(replica);
+        freeing.add(ended ? () -> free(replica) : () -> free(victim));
       }
     }
     return freed;
+  }
+
+  private synchronized boolean remove(CachedPiece piece) {
+    if (!piece.replica.tryEvict(piece)) {
+      return false;
+    }
+    order.removed(piece);
+    bytes.addAndGet(-piece.bytes());
+    return true;
   }
 
   private synchronized boolean remove(CachedReplica replica) {
@@ -269,10 +326,42 @@ public final class CachedReplicas implements AutoCloseable {
       return false;
     }
     replicas.remove(replica.inode());
-    order.removed(replica);
+    replica.admitted().forEach(this::remove);
     leaving.add(replica.inode());
-    bytes.addAndGet(-replica.bytes());
     return true;
+  }
+
+  /**
+   * For a replica that nobody fetches: unless it was used since then, it gives back the memory of
+   * awaited pieces, and ends if it has no others.
+   */
+  public void releaseIfUnused(CachedReplica replica, long sinceNanos) {
+    List<CachedPiece> released = new ArrayList<>();
+    synchronized (this) {
+      if (replica.usedNanos - sinceNanos > 0) {
+        return;
+      }
+      for (int at = replica.nextAwaited(0);
+          at < replica.pieces();
+          at = replica.nextAwaited(at + 1)) {
+        CachedPiece piece = replica.piece(at);
+        if (piece != null && remove(piece)) {
+          released.add(piece);
+        }
+      }
+    }
+    replica.evictIfEmpty();
+    released.forEach(this::free);
+  }
+
+  private void free(CachedPiece piece) {
+    try {
+      if (!piece.replica.isEvicted()) {
+        piece.replica.free(piece);
+      }
+    } catch (FsException e) {
+      failed(piece.replica, e);
+    }
   }
 
   private void free(CachedReplica replica) {
@@ -296,6 +385,9 @@ public final class CachedReplicas implements AutoCloseable {
   }
 
   void failed(CachedReplica replica, FsException why) {
+    synchronized (this) {
+      replica.admitted().forEach(credit::payFor);
+    }
     if (evict(replica)) {
       LOG.warn("File {} gets no cached copy: {}", replica.inode(), why.getMessage());
     }
@@ -306,18 +398,18 @@ public final class CachedReplicas implements AutoCloseable {
     if (bytes.get() == 0 || excessBytes() <= 0) {
       return true;
     }
-    List<CachedReplica> evicted = new ArrayList<>();
+    List<Runnable> freeing = new ArrayList<>();
     try {
       synchronized (this) {
-        List<CachedReplica> victims;
+        List<CachedPiece> victims;
         do {
-          victims = victims(excessBytes(), one -> false);
-        } while (evict(victims, evicted) > 0);
+          victims = order.victims(excessBytes(), one -> false, one -> false);
+        } while (evict(victims, null, freeing) > 0);
         // The uncounted bytes may be old, so they refuse nothing.
         return excessBytes() <= uncountedBytes;
       }
     } finally {
-      evicted.forEach(this::free);
+      freeing.forEach(Runnable::run);
     }
   }
 
@@ -378,13 +470,14 @@ public final class CachedReplicas implements AutoCloseable {
    * replica's memory does not count meanwhile, so that a full host can do that, too.
    */
   public void replaceByRegion(CachedReplica replica, Runnable task) {
-    bytes.addAndGet(-replica.bytes());
+    long held = replica.bytes();
+    bytes.addAndGet(-held);
     try {
       task.run();
       replica.setLastCopy(false);
       boolean unused = evict(replica);
     } finally {
-      bytes.addAndGet(replica.bytes());
+      bytes.addAndGet(held);
     }
   }
 

@@ -1,62 +1,63 @@
 package io.regionfs.store;
 
-import io.regionfs.model.InodeId;
+import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.LongSupplier;
-import java.util.stream.Stream;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The order in which cached replicas are given up: a segmented LRU that resists loops. Guarded by
- * the monitor of {@link CachedReplicas}.
+ * The order in which cached pieces are given up: a segmented LRU that resists loops. Guarded by the
+ * monitor of {@link CachedReplicas}.
  *
- * <p>Replicas <i>on probation</i> go first, then the <i>protected</i> ones, which have up to nine
- * tenths of the memory. In each segment the least recently opened goes first. A new replica is
+ * <p>Pieces <i>on probation</i> go first, then the <i>protected</i> ones, which have up to nine
+ * tenths of the memory. In each segment the least recently used goes first. A new piece is
  * protected, as under plain LRU, except in two cases:
  *
  * <ul>
- *   <li>Its file was evicted here before, and the protected segment is full. In a loop over more
- *       files than fit, it would push out a file that is needed sooner.
- *   <li>It is a {@linkplain CachedReplica#isDuplicate duplicate}. It would push out a file that
- *       only the origin has then.
+ *   <li>It was evicted here before, and the protected segment is full. In a loop over more pieces
+ *       than fit, it would push out a piece that is needed sooner.
+ *   <li>It is a {@linkplain CachedPiece#duplicate duplicate}. It would push out a piece that only
+ *       the origin has then.
  * </ul>
  *
- * <p>Both are protected if this is the file's third load since the last open of the oldest
- * protected replica. No loop or shuffled epoch does that, so the files in use have changed.
+ * <p>Both are protected if this is the piece's third load since the last use of the oldest
+ * protected piece. No loop or shuffled epoch does that, so the pieces in use have changed.
  */
 final class EvictionOrder {
   private static final double PROTECTED_SHARE = 0.9;
 
-  /** Evicted files are remembered, as many as this times the replicas, and a few more. */
+  /** Evicted pieces are remembered, as many as this times the others, and a few more. */
   private static final int HISTORY_FACTOR = 4;
 
   private static final int LEAST_HISTORY = 1024;
   private static final long NEVER = 0;
 
-  private final Map<CachedReplica, Entry> onProbation = new LinkedHashMap<>();
-  private final Map<CachedReplica, Entry> protectedOnes = new LinkedHashMap<>();
-  private final Map<InodeId, Loads> evicted = new LinkedHashMap<>();
+  private final Map<CachedPiece, Entry> onProbation = new LinkedHashMap<>();
+  private final Map<CachedPiece, Entry> protectedOnes = new LinkedHashMap<>();
+  private final Map<CachedPiece.Key, Loads> evicted = new LinkedHashMap<>();
 
-  /** Apart, because a host may see duplicates of all files of the cluster. */
-  private final Map<InodeId, Loads> evictedDuplicates = new LinkedHashMap<>();
+  /** Apart, because a host may see duplicates of all pieces of the cluster. */
+  private final Map<CachedPiece.Key, Loads> evictedDuplicates = new LinkedHashMap<>();
 
   private final LongSupplier roomBytes;
   private long protectedBytes;
 
-  /** Counts loads and opens. */
+  /** Counts loads and uses. */
   private long clock = NEVER;
 
-  /** When a file got its last two replicas. */
+  /** The last two loads of a piece. */
   private record Loads(long last, long before) {}
 
   private static final class Entry {
     final Loads loads;
     long used;
 
-    /** Whether it is protected, or becomes so again with its next open. */
+    /** Whether it is protected, or becomes so again with its next use. */
     boolean earned;
 
     Entry(Loads loads) {
@@ -65,42 +66,42 @@ final class EvictionOrder {
   }
 
   /**
-   * @param roomBytes the memory that all replicas together may have
+   * @param roomBytes the memory that all pieces together may have
    */
   EvictionOrder(LongSupplier roomBytes) {
     this.roomBytes = roomBytes;
   }
 
-  void added(CachedReplica replica) {
-    Loads earlier = historyOf(replica).remove(replica.inode());
+  void added(CachedPiece piece, boolean prefetched) {
+    Loads earlier = historyOf(piece).remove(piece.key());
     Entry entry = new Entry(new Loads(++clock, earlier == null ? NEVER : earlier.last));
     entry.earned =
         (earlier != null && hasProtectedUnusedSince(earlier.before))
-            || (!replica.isDuplicate()
+            || (!piece.duplicate
                 && (earlier == null
-                    || replica.ticket() != 0
-                    || protectedBytes + replica.bytes() <= mostProtectedBytes()));
-    insert(replica, entry);
+                    || prefetched
+                    || protectedBytes + piece.bytes() <= mostProtectedBytes()));
+    insert(piece, entry);
   }
 
   private boolean hasProtectedUnusedSince(long time) {
     return !protectedOnes.isEmpty() && protectedOnes.values().iterator().next().used < time;
   }
 
-  void used(CachedReplica replica) {
-    Entry entry = take(replica);
+  void used(CachedPiece piece) {
+    Entry entry = take(piece);
     if (entry != null) {
-      insert(replica, entry);
+      insert(piece, entry);
     }
   }
 
-  void removed(CachedReplica replica) {
-    Entry entry = take(replica);
+  void removed(CachedPiece piece) {
+    Entry entry = take(piece);
     if (entry == null) {
       return;
     }
-    Map<InodeId, Loads> history = historyOf(replica);
-    history.put(replica.inode(), entry.loads);
+    Map<CachedPiece.Key, Loads> history = historyOf(piece);
+    history.put(piece.key(), entry.loads);
     long most = HISTORY_FACTOR * (long) (onProbation.size() + protectedOnes.size()) + LEAST_HISTORY;
     for (Iterator<Loads> oldest = history.values().iterator(); history.size() > most; ) {
       oldest.next();
@@ -108,37 +109,37 @@ final class EvictionOrder {
     }
   }
 
-  /** The replica has turned out to be no duplicate. */
-  void reclassified(CachedReplica replica) {
-    if (take(replica) != null) {
-      added(replica);
+  /** The piece has turned out to be no duplicate. */
+  void reclassified(CachedPiece piece, boolean prefetched) {
+    if (take(piece) != null) {
+      added(piece, prefetched);
     }
   }
 
-  private Map<InodeId, Loads> historyOf(CachedReplica replica) {
-    return replica.isDuplicate() ? evictedDuplicates : evicted;
+  private Map<CachedPiece.Key, Loads> historyOf(CachedPiece piece) {
+    return piece.duplicate ? evictedDuplicates : evicted;
   }
 
-  private @Nullable Entry take(CachedReplica replica) {
-    Entry entry = protectedOnes.remove(replica);
+  private @Nullable Entry take(CachedPiece piece) {
+    Entry entry = protectedOnes.remove(piece);
     if (entry == null) {
-      return onProbation.remove(replica);
+      return onProbation.remove(piece);
     }
-    protectedBytes -= replica.bytes();
+    protectedBytes -= piece.bytes();
     return entry;
   }
 
-  private void insert(CachedReplica replica, Entry entry) {
+  private void insert(CachedPiece piece, Entry entry) {
     entry.used = ++clock;
     if (!entry.earned) {
-      onProbation.put(replica, entry);
+      onProbation.put(piece, entry);
       return;
     }
-    protectedOnes.put(replica, entry);
-    protectedBytes += replica.bytes();
+    protectedOnes.put(piece, entry);
+    protectedBytes += piece.bytes();
     long most = mostProtectedBytes();
     while (protectedBytes > most) {
-      CachedReplica oldest = protectedOnes.keySet().iterator().next();
+      CachedPiece oldest = protectedOnes.keySet().iterator().next();
       onProbation.put(oldest, Objects.requireNonNull(take(oldest)));
     }
   }
@@ -147,9 +148,41 @@ final class EvictionOrder {
     return (long) (PROTECTED_SHARE * Math.max(0, roomBytes.getAsLong()));
   }
 
-  /** All replicas, the first to go first. Valid until the next change. */
-  Iterable<CachedReplica> victims() {
-    return () ->
-        Stream.concat(onProbation.keySet().stream(), protectedOnes.keySet().stream()).iterator();
+  /**
+   * The first pieces to go, which have so many bytes unless there are no more.
+   *
+   * @param spared these stay
+   * @param busy these stay too, and no protected piece goes instead of one on probation
+   */
+  List<CachedPiece> victims(
+      long needed, Predicate<CachedPiece> spared, Predicate<CachedPiece> busy) {
+    List<CachedPiece> victims = new ArrayList<>();
+    List<CachedPiece> held = new ArrayList<>();
+    long left = needed;
+    for (Map<CachedPiece, Entry> segment : List.of(onProbation, protectedOnes)) {
+      long busyBytes = 0;
+      for (var pieces = segment.keySet().iterator(); left > 0 && pieces.hasNext(); ) {
+        CachedPiece piece = pieces.next();
+        if (piece.replica.isHeld()) {
+          held.add(piece);
+        } else if (busy.test(piece)) {
+          busyBytes += piece.bytes();
+        } else if (!spared.test(piece)) {
+          victims.add(piece);
+          left -= piece.bytes();
+        }
+      }
+      if (busyBytes >= left) {
+        break;
+      }
+    }
+    held.forEach(this::protect); // they are in use, and the next search need not pass them
+    return victims;
+  }
+
+  private void protect(CachedPiece piece) {
+    Entry entry = Objects.requireNonNull(take(piece));
+    entry.earned = true;
+    insert(piece, entry);
   }
 }

@@ -53,6 +53,9 @@ public final class LentRegion {
   private final LayoutFence layoutFence;
   private final RegionReaders readers = new RegionReaders();
 
+  /** Null unless this is a cached replica. */
+  private volatile @Nullable PieceMemory pieces;
+
   LentRegion(InodeId inode, RegionSlot slot, RegionContext host) {
     this(inode, slot, host, new KnownAppends(host.environment()));
   }
@@ -231,15 +234,11 @@ public final class LentRegion {
     }
   }
 
-  /** Stores all bytes of a new cached replica. For a small one, a mapping would cost more. */
-  void storeWhole(long address, int length) {
-    lock.exclusiveToWrite();
-    try {
-      memory.create(address, length);
-      slot.growTo(length);
-    } finally {
-      lock.unlockExclusive();
-    }
+  /** For the region of a cached replica, before other threads know it. */
+  PieceMemory keepPieces() {
+    PieceMemory made = new PieceMemory(slot, memory, lock);
+    pieces = made;
+    return made;
   }
 
   /** Reads a range within a cached replica, without mapping it. */
@@ -475,6 +474,10 @@ public final class LentRegion {
     try {
       long limit = Long.MAX_VALUE;
       PassthroughMode direct = lentSlot.direct();
+      PieceMemory cached = pieces;
+      if (cached != null && direct == null) {
+        return cached.expose(offset, end, wanted);
+      }
       boolean grows = !memory.extents().contains(offset, end);
       if (direct != null) {
         limit = direct.prepare(offset, end, wanted.writes());

@@ -461,6 +461,11 @@ final class RegionMemory {
    * @param limit offset at which a new exposure ends at the latest
    */
   Exposure exposeAround(long position, Wanted wanted, long limit) {
+    return exposeWithin(position, wanted, 0, limit);
+  }
+
+  /** As {@link #exposeAround}; a new exposure has no hole, and does not begin before the floor. */
+  Exposure exposeWithin(long position, Wanted wanted, long floor, long limit) {
     MappedChunk piece = use(MappedChunk.indexOf(position));
     try {
       Exposure found = host.exposures().find(piece, position, wanted);
@@ -473,7 +478,7 @@ final class RegionMemory {
               extents.startOfRange(position), MappedChunk.start(MappedChunk.indexOf(position)));
       long to =
           Math.min(limit, Math.min(extents.nextGap(position), MappedChunk.endAround(position)));
-      long[] gap = host.exposures().uncovered(piece, from, to, position, wanted);
+      long[] gap = host.exposures().uncovered(piece, Math.max(floor, from), to, position, wanted);
       // The range without an exposure is divided into parts of at most max bytes. This is the start
       // of the part that contains the position.
       long start = gap[0] + (position - gap[0]) / max * max;

@@ -23,6 +23,11 @@ public interface Environment {
     return timeOfDay().toEpochMilli();
   }
 
+  /** How many threads can run at once. Pools are sized by it. */
+  default int processors() {
+    return Runtime.getRuntime().availableProcessors();
+  }
+
   /** Good enough for ids that no other host may have. */
   RandomGenerator random();
 

@@ -103,7 +103,9 @@ class SealedIT extends SharedCluster {
     write(large, 48 * MIB);
     assertThat(bash("getfattr -n user.regionfs.home $0", large).out()).contains("host-2");
     awaitUsed(80 * MIB);
-    assertThat(regionfs("evict", weights, "--json").succeeded().out()).contains("\"files\":0");
+    assertThat(regionfs("evict", weights, "--json").succeeded().out())
+        .as("the pieces that still fit")
+        .contains("\"bytes\":" + 16 * MIB);
     assertThat(Files.readAllBytes(weights)).isEqualTo(bytes);
     Files.delete(large);
     Files.delete(weights);

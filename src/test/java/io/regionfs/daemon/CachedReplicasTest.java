@@ -103,7 +103,7 @@ class CachedReplicasTest {
 
     own.write(host(1), 4 * MIB, new byte[MIB], false);
     own.write(host(1), 5 * MIB, new byte[MIB], false);
-    assertThat(host(1).lent().cached().status().files()).isZero();
+    assertThat(host(1).lent().cached().status().bytes()).isBetween(1L, 2L * MIB);
     long before = bytesFromHomes();
     second.check(host(1));
     assertThat(bytesFromHomes()).as("a host without room reads from a peer").isEqualTo(before);

@@ -302,8 +302,8 @@ class OriginCacheTest {
   }
 
   @Test
-  void aFileThatNoHostHasRoomForIsNeverAMixture() throws Exception {
-    byte[] old = TestCache.write(origin.resolve("huge"), HOST_BYTES + MIB, 1);
+  void aFileThatIsPartlyInMemoryIsNeverAMixture() throws Exception {
+    byte[] old = TestCache.write(origin.resolve("huge"), 3 * HOST_BYTES + MIB, 1);
     TestCache cache = add();
     try (OpenFile open = cache.open(second, "huge")) {
       assertThat(TestCache.read(second, open)).isEqualTo(old);
@@ -312,6 +312,21 @@ class OriginCacheTest {
       assertThat(cache.read(third, "huge")).as("without a refresh").isEqualTo(changed);
       assertFails(Errno.ESTALE, () -> TestCache.read(second, open));
     }
+  }
+
+  @Test
+  void aFileOfWhichOnlyTheStartWasReadOutlastsItsOriginAndFollowsIt() throws Exception {
+    TestCache.write(origin.resolve("file"), 5 * MIB, 1);
+    TestCache cache = add();
+    cache.open(second, "file").close();
+    assertThat(cache.listed(first).loadedBytes()).isEqualTo(2 * MIB);
+    Files.move(origin, here.resolve("away"));
+    cache.open(second, "file").close();
+    Files.move(here.resolve("away"), origin);
+
+    byte[] changed = TestCache.write(origin.resolve("file"), 5 * MIB, 2);
+
+    assertThat(cache.read(second, "file")).isEqualTo(changed);
   }
 
   @Test

@@ -151,6 +151,12 @@ public final class SimulatedProcess implements Environment {
     return (long) Math.ceil(nanos / speed) + (nanos < Long.MAX_VALUE / 2 ? 1 : 0);
   }
 
+  /** Fixed, so that a seed takes the same course on every machine. */
+  @Override
+  public int processors() {
+    return 2;
+  }
+
   @Override
   public long nanos() {
     return bootNanos + (long) (scheduler.now() * speed);

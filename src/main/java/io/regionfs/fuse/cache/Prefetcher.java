@@ -1,5 +1,6 @@
 package io.regionfs.fuse.cache;
 
+import io.regionfs.model.Attributes;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
@@ -31,6 +32,10 @@ final class Prefetcher {
 
   /** Counts a small read. Returns true when the whole file has just become worth reading. */
   static boolean isDue(CachedFile file) {
+    Attributes known = file.told();
+    if (known != null && known.isSealed()) {
+      return false; // its cached replica decides what is worth fetching
+    }
     long size = file.size();
     return file.missed() == Math.max(LEAST_MISSES, size / BYTES_PER_MISS)
         && size <= (file.isWritable() ? MOST_WRITABLE_BYTES : MOST_BYTES);

@@ -1,0 +1,132 @@
+package io.regionfs.cache;
+
+import io.regionfs.data.ReadSink;
+import io.regionfs.data.Region;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.CacheReply;
+import io.regionfs.proto.CachedAt;
+import io.regionfs.proto.WantRange;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** The replica of another host, which may lack any piece. Safe for use by many threads. */
+final class PeerCopy implements AutoCloseable {
+  /** A peer may take this long to get a range itself. */
+  private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(20);
+
+  private final SealedFiles files;
+  private final Peers peers;
+  private final Attributes file;
+  private final CachedAt replica;
+  private final NodeId host;
+  private volatile Region region;
+  private final AtomicLong evictedPieces = new AtomicLong();
+  private volatile boolean whole;
+  private volatile boolean failed;
+
+  PeerCopy(SealedFiles files, Attributes file, CachedAt replica) {
+    this.files = files;
+    this.peers = files.peers();
+    this.file = file;
+    this.replica = replica;
+    this.host = new NodeId(replica.getNode());
+    this.region = open();
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // closed when it is replaced, or by close()
+  private Region open() {
+    return peers.regions().openCopy(file.inode(), host, replica.getNumber());
+  }
+
+  private void reopen() {
+    Region old = region;
+    region = open();
+    old.close();
+  }
+
+  /** As of its last answer. */
+  boolean isWhole() {
+    return whole;
+  }
+
+  /** If so, it is not to be asked again. */
+  boolean hasFailed() {
+    return failed;
+  }
+
+  /**
+   * Reads a range to the start of the buffer. Returns false if the peer lacks it or fails.
+   *
+   * @param since when the caller began to wait for the range, also at other peers
+   */
+  boolean read(long offset, int length, TransferBuffer buffer, long since) {
+    try {
+      boolean small = Upstream.isAllOfSmall(file, length) && !peers.isSilent(host);
+      if (small && readSmall(buffer)) {
+        return true;
+      }
+      if (!await(offset, length, 0, since)) {
+        return false;
+      }
+      if (!small || !readSmall(buffer)) {
+        region.read(offset, length, buffer, ReadSink.into(buffer, length));
+      }
+      return true;
+    } catch (FsException e) {
+      peers.failed(host, e);
+      whole = false; // it may have evicted only this piece, which the next question tells
+      return false;
+    }
+  }
+
+  private boolean readSmall(TransferBuffer buffer) {
+    return Upstream.fill(file, buffer, peers.regions().readSmallCached(file.inode(), host));
+  }
+
+  /**
+   * Waits until the peer has a range. Returns false if it does not fetch it, or fails.
+   *
+   * @param ticket of the prefetch that wants the range to stay there; 0: none does
+   */
+  boolean await(long offset, int length, long ticket, long since) {
+    WantRange.Builder range = WantRange.newBuilder().setReplica(replica).setKnowsAbsent(true);
+    try {
+      return whole
+          || ask(range.setOffset(offset).setLength(length).setTicket(ticket).build(), since);
+    } catch (FsException e) {
+      peers.failed(host, e);
+      failed = true;
+      return false;
+    }
+  }
+
+  private boolean ask(WantRange range, long since) {
+    long start = files.environment().nanos();
+    for (long now = start; true; ) {
+      CacheReply reply = peers.waits().ask(range, now - start);
+      if (reply.getReady()) {
+        whole = reply.getWhole();
+        if (evictedPieces.getAndSet(reply.getEvictedPieces()) != reply.getEvictedPieces()) {
+          reopen(); // a revoked key would end the connection
+        }
+        return true;
+      }
+      if (reply.getAbsent()) {
+        return false;
+      }
+      now = files.environment().nanos();
+      if (now - start > STALL_NANOS || now - since > files.origins().patienceNanos(file)) {
+        throw new FsException(Errno.EIO, "node " + host + " does not get the range either");
+      }
+    }
+  }
+
+  @Override
+  public void close() {
+    region.close();
+  }
+}

@@ -1,0 +1,87 @@
+package io.regionfs.cache;
+
+import io.regionfs.model.InodeId;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * What was lately read of files that this host lacks in part. It outlasts their opens, because
+ * loaders open a file for each sample. Safe for use by many threads.
+ */
+final class ReadHistory {
+  private static final int MOST_FILES = 2048;
+  private static final int MOST_PIECES = 16_384;
+  private static final int RUNS_OF_A_FILE = 32;
+
+  /** The requests of one sequential reader can overtake so many others. */
+  private static final long REORDERED_READS = 4;
+
+  private record PieceOf(InodeId file, int index) {}
+
+  /** Reads in sequence, with so many bytes in all. */
+  private record Run(long start, long end, long bytes, long lastNanos) {
+    long length() {
+      return Math.min(bytes, end - start);
+    }
+
+    boolean isContinuedBy(long offset, int length) {
+      return Math.abs(offset - end) <= Math.min(length() / 2, REORDERED_READS * length);
+    }
+  }
+
+  /** The latest run of a file comes first. */
+  private final Map<InodeId, Deque<Run>> runs = new LinkedHashMap<>(16, 0.75f, true);
+
+  private final Map<PieceOf, Long> missed = new LinkedHashMap<>(16, 0.75f, true);
+
+  /** Returns how many bytes have been read in sequence, with these. */
+  synchronized long onRead(InodeId file, long offset, int length, long nowNanos) {
+    Deque<Run> known = runs.computeIfAbsent(file, key -> new ArrayDeque<>(2));
+    Run run = new Run(offset, offset + length, length, nowNanos);
+    for (var each = known.iterator(); each.hasNext(); ) {
+      Run before = each.next();
+      if (before.isContinuedBy(offset, length)) {
+        run = new Run(before.start, Math.max(before.end, run.end), before.bytes + length, nowNanos);
+        each.remove();
+        break;
+      }
+    }
+    known.addFirst(run);
+    if (known.size() > RUNS_OF_A_FILE) {
+      known.removeLast();
+    }
+    limit(runs, MOST_FILES);
+    return run.length();
+  }
+
+  /** The bytes of the file's longest run that has gone on since then; 0 if none has. */
+  synchronized long longestRunSince(InodeId file, long nanos) {
+    Deque<Run> known = runs.get(file);
+    return known == null
+        ? 0
+        : known.stream()
+            .filter(run -> run.lastNanos - nanos >= 0)
+            .mapToLong(Run::length)
+            .max()
+            .orElse(0);
+  }
+
+  /** Returns how many bytes of the piece have been missed since it last got memory. */
+  synchronized long onMiss(InodeId file, int piece, long bytes) {
+    long all = missed.merge(new PieceOf(file, piece), bytes, Long::sum);
+    limit(missed, MOST_PIECES);
+    return all;
+  }
+
+  synchronized void onAdmitted(InodeId file, int piece) {
+    missed.remove(new PieceOf(file, piece));
+  }
+
+  private static void limit(Map<?, ?> oldestFirst, int most) {
+    if (oldestFirst.size() > most) {
+      oldestFirst.remove(oldestFirst.keySet().iterator().next());
+    }
+  }
+}
