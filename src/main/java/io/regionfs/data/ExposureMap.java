@@ -1,20 +1,31 @@
 package io.regionfs.data;
 
-import java.util.Arrays;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The parts of one region that its home has exposed to this host, sorted by offset, without
- * overlaps. Immutable: every change makes a new map.
+ * overlaps. Immutable: every change makes a new map. It is a treap, so the maps share most of their
+ * nodes.
  */
 final class ExposureMap {
-  static final ExposureMap EMPTY = new ExposureMap(new Entry[0]);
+  static final ExposureMap EMPTY = new ExposureMap(null);
 
-  private final Entry[] entries;
+  /** No key reaches across a multiple of this. */
+  private static final long KEY_SPAN_BYTES = 64L << 20;
 
-  private ExposureMap(Entry[] entries) {
-    this.entries = entries;
+  private record Node(@Nullable Node left, Entry entry, @Nullable Node right) {
+
+    long priority() {
+      long mixed = (entry.offset + 1) * 0x9e3779b97f4a7c15L;
+      return (mixed ^ (mixed >>> 32)) * 0x9e3779b97f4a7c15L;
+    }
+  }
+
+  private final @Nullable Node root;
+
+  private ExposureMap(@Nullable Node root) {
+    this.root = root;
   }
 
   /**
@@ -34,125 +45,101 @@ final class ExposureMap {
     Entry to(long stop) {
       return stop >= end ? this : new Entry(offset, stop, address, key, writable);
     }
-
-    private boolean continues(Entry before) {
-      return before.end == offset
-          && before.key == key
-          && before.writable == writable
-          && before.addressOf(offset) == address;
-    }
   }
 
-  int size() {
-    return entries.length;
-  }
-
-  Entry get(int index) {
-    return entries[index];
-  }
-
-  /** The first entry that ends after a position; {@link #size} if there is none. */
-  int firstEndingAfter(long position) {
-    int low = 0;
-    int high = entries.length;
-    while (low < high) {
-      int middle = (low + high) >>> 1;
-      if (entries[middle].end <= position) {
-        low = middle + 1;
+  /** The first entry that ends after a position. */
+  @Nullable Entry next(long position) {
+    Entry found = null;
+    for (Node at = root; at != null; ) {
+      if (at.entry.end <= position) {
+        at = at.right;
+      } else if (at.entry.offset <= position) {
+        return at.entry;
       } else {
-        high = middle;
+        found = at.entry;
+        at = at.left;
       }
     }
-    return low;
+    return found;
+  }
+
+  /** The entry of a position that the map covers. */
+  Entry at(long position) {
+    return Objects.requireNonNull(next(position));
   }
 
   /** Whether the whole range is exposed, for writing if {@code write} is set. */
   boolean covers(long from, long to, boolean write) {
-    long at = from;
-    for (int i = firstEndingAfter(from); at < to; i++) {
-      if (i == entries.length || entries[i].offset > at || (write && !entries[i].writable)) {
+    for (long at = from; at < to; ) {
+      Entry entry = next(at);
+      if (entry == null || entry.offset > at || (write && !entry.writable)) {
         return false;
       }
-      at = entries[i].end;
+      at = entry.end;
     }
     return true;
   }
 
   /** Returns a map with one more entry, which replaces whatever it overlaps. */
   ExposureMap with(Entry added) {
-    Entry[] result = new Entry[entries.length + 2];
-    int count = 0;
-    int i = 0;
-    for (; i < entries.length && entries[i].offset < added.offset; i++) {
-      result[count++] = entries[i].to(added.offset);
-    }
-    Entry tail = null;
-    if (i > 0 && entries[i - 1].end > added.end) {
-      tail = entries[i - 1].from(added.end);
-    }
-    count = append(result, count, added);
-    if (tail != null) {
-      count = append(result, count, tail);
-    }
-    for (; i < entries.length; i++) {
-      if (entries[i].end > added.end) {
-        count = append(result, count, entries[i].from(added.end));
-      }
-    }
-    return new ExposureMap(Arrays.copyOf(result, count));
+    Node before = join(below(root, added.offset), new Node(null, added, null));
+    return new ExposureMap(join(before, above(root, added.end)));
   }
 
-  private static int append(Entry[] result, int count, Entry entry) {
-    if (count > 0 && entry.continues(result[count - 1])) {
-      Entry before = result[count - 1];
-      result[count - 1] =
-          new Entry(before.offset, entry.end, before.address, before.key, before.writable);
-      return count;
+  /** The same for all that another map has below an offset. */
+  ExposureMap withAll(ExposureMap other, long end) {
+    ExposureMap result = this;
+    for (Entry entry = other.next(0);
+        entry != null && entry.offset < end;
+        entry = other.next(entry.end)) {
+      result = result.with(entry.to(end));
     }
-    result[count] = entry;
-    return count + 1;
+    return result;
   }
 
   /**
-   * Returns a map without the exposures that touch a range. They are removed as a whole, because a
-   * home withdraws them as a whole.
+   * Returns a map without the keys that may touch a range, because a home closes a key as a whole.
    */
   ExposureMap without(long from, long to) {
-    Set<Integer> keys = new HashSet<>();
-    for (int i = firstEndingAfter(from); i < entries.length && entries[i].offset < to; i++) {
-      keys.add(entries[i].key);
-    }
-    return keys.isEmpty()
-        ? this
-        : new ExposureMap(
-            Arrays.stream(entries)
-                .filter(entry -> !keys.contains(entry.key))
-                .toArray(Entry[]::new));
+    long last = (Math.min(to, Region.MAX_SIZE) - 1) | (KEY_SPAN_BYTES - 1);
+    return cleared(from & -KEY_SPAN_BYTES, last + 1);
   }
 
-  /**
-   * Returns a map that contains nothing in this range, and is otherwise the same. For a range of
-   * which the home says anew what is exposed.
-   */
+  /** Returns a map that contains nothing in this range, and is otherwise the same. */
   ExposureMap cleared(long from, long to) {
-    int first = firstEndingAfter(from);
-    if (first == entries.length || entries[first].offset >= to) {
-      return this;
+    Entry first = from < to ? next(from) : null;
+    return first == null || first.offset >= to
+        ? this
+        : new ExposureMap(join(below(root, from), above(root, to)));
+  }
+
+  private static @Nullable Node below(@Nullable Node tree, long offset) {
+    if (tree == null) {
+      return null;
     }
-    Entry[] result = new Entry[entries.length + 1];
-    int count = 0;
-    for (Entry entry : entries) {
-      if (entry.end <= from || entry.offset >= to) {
-        result[count++] = entry;
-        continue;
-      }
-      if (entry.offset < from) {
-        result[count++] = entry.to(from);
-      }
-      if (entry.end > to) {
-        result[count++] = entry.from(to);
-      }
+    return tree.entry.offset >= offset
+        ? below(tree.left, offset)
+        : new Node(tree.left, tree.entry.to(offset), below(tree.right, offset));
+  }
+
+  private static @Nullable Node above(@Nullable Node tree, long offset) {
+    if (tree == null) {
+      return null;
     }
-    return new ExposureMap(Arrays.copyOf(result, count));
+    if (tree.entry.end <= offset) {
+      return above(tree.right, offset);
+    }
+    return tree.entry.offset >= offset
+        ? new Node(above(tree.left, offset), tree.entry, tree.right)
+        : join(new Node(null, tree.entry.from(offset), null), tree.right);
+  }
+
+  private static @Nullable Node join(@Nullable Node low, @Nullable Node high) {
+    if (low == null || high == null) {
+      return low == null ? high : low;
+    }
+    return low.priority() > high.priority()
+        ? new Node(low.left, low.entry, join(low.right, high))
+        : new Node(join(low, high.left), high.entry, high.right);
   }
 }

@@ -16,12 +16,16 @@ import io.regionfs.rpc.RpcException;
 import java.time.Duration;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Calls homes. Each call has a number, so that a home can tell a repeated call from a new one. If a
  * home refuses a call, this is an FsException with the home's errno.
  */
 final class HomeClient {
+  private static final Logger LOG = LoggerFactory.getLogger(HomeClient.class);
+
   /** More are not listed in a request, which has to fit a message. */
   private static final int MOST_AWAITED = 256;
 
@@ -63,6 +67,17 @@ final class HomeClient {
   @CanIgnoreReturnValue
   boolean tell(NodeId home, HomeCall call) {
     return homes.tryOnce(home, link -> once(link, call, homes.options().attempt()));
+  }
+
+  /** The same over this connection, for a call that may be lost. An interrupt stays pending. */
+  void tell(HomeConnection link, HomeCall call) {
+    try {
+      var unused = once(link, call, homes.options().attempt());
+    } catch (RpcException | FsException e) {
+      LOG.debug("{} is not answered: {}", call.getCallCase(), e.getMessage());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   /**

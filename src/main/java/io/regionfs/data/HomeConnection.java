@@ -29,6 +29,7 @@ final class HomeConnection {
   private final Connection connection;
   private final RpcClient client;
   private final boolean knowsLayouts;
+  private final KnownRound round;
   private final Window calls;
   private final Window transfers;
 
@@ -36,6 +37,7 @@ final class HomeConnection {
       Environment environment, Connection connection, RpcClient client, boolean knowsLayouts) {
     this.connection = connection;
     this.client = client;
+    this.round = new KnownRound(environment);
     this.knowsLayouts = knowsLayouts;
     this.calls = new Window(environment, CALL_PLACES);
     this.transfers = new Window(environment, TRANSFER_PLACES);
@@ -43,6 +45,10 @@ final class HomeConnection {
 
   Connection connection() {
     return connection;
+  }
+
+  KnownRound round() {
+    return round;
   }
 
   RpcClient client() {
@@ -145,7 +151,7 @@ final class HomeConnection {
 
   private static boolean isHarmlessWhenLate(HomeCall call) {
     return switch (call.getCallCase()) {
-      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, EXPOSE, CACHE -> true;
+      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, EXPOSE, RETURN_LOAN, CACHE -> true;
       default -> false;
     };
   }

@@ -264,11 +264,9 @@ public final class MemoryBatch {
   void post(ExposureMap map, int operation, Pace pace, Duration deadline) throws TransferException {
     long end = ends[operation];
     long position = offsets[operation];
-    int index = map.firstEndingAfter(position);
     while (position < end) {
-      Entry entry = map.get(index);
+      Entry entry = map.at(position);
       long stop = pace.pieceEnd(position, Math.min(end, entry.end()));
-      index += stop == entry.end() ? 1 : 0;
       if (device.size() >= Batch.MAX_OPERATIONS - 1 || pace.exceeds(deviceBytes, stop - position)) {
         execute(pace, deadline);
         clearDevice();

@@ -1,6 +1,5 @@
 package io.regionfs.data;
 
-import io.regionfs.data.ExposureMap.Entry;
 import io.regionfs.data.Transfer.Local;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -44,8 +43,18 @@ public final class RemoteMemory implements AutoCloseable {
 
   private static final int DEADLINES = 32;
 
-  /** What is known over one connection. The map ends at the size. */
-  private record View(RemoteRegion remote, RemoteRegionState region, ExposureMap known) {
+  /** What is known over one connection, in one round of keys. The map ends at the size. */
+  private record View(
+      RemoteRegion remote, RemoteRegionState region, long round, ExposureMap known) {
+    boolean isCurrent() {
+      KnownRound now = region.link().round();
+      return !now.isStale() && now.number() == round;
+    }
+
+    View with(ExposureMap told, long size) {
+      return new View(remote, region, round, known.withAll(told, size));
+    }
+
     Pace pace() {
       return remote.transfers().pace();
     }
@@ -121,7 +130,7 @@ public final class RemoteMemory implements AutoCloseable {
   /** Returns false if the file has several parts. */
   private boolean executeAtOnePart(MemoryBatch batch) {
     View at = view;
-    if (at != null && batch.isCoveredBy(at.known)) {
+    if (at != null && at.isCurrent() && batch.isCoveredBy(at.known)) {
       try {
         run(at, batch);
         return true;
@@ -143,10 +152,11 @@ public final class RemoteMemory implements AutoCloseable {
 
   private boolean attempt(RemoteRegion remote, Transfer transfer, MemoryBatch batch)
       throws TransferException, RpcException, InterruptedException {
+    transfer.confirmRound();
     View at = viewOf(remote, transfer.region());
     for (int i = 0; i < batch.size() && !isForwarded(at, batch); i++) {
       if (!batch.isCoveredBy(at.known, i)) {
-        at = learn(remote, transfer, batch.offset(i), batch.end(i), batch.changes());
+        at = learn(at, transfer, batch.offset(i), batch.end(i), batch.changes());
       }
     }
     if (isForwarded(at, batch)) {
@@ -231,23 +241,22 @@ public final class RemoteMemory implements AutoCloseable {
 
   private View viewOf(RemoteRegion remote, RemoteRegionState state) {
     View at = view;
-    return at != null && at.region == state ? at : new View(remote, state, ExposureMap.EMPTY);
+    long round = state.link().round().number();
+    return at != null && at.region == state && at.round == round
+        ? at
+        : new View(remote, state, round, ExposureMap.EMPTY);
   }
 
-  private synchronized View add(
-      RemoteRegion remote, RemoteRegionState state, ExposureMap told, long size) {
-    ExposureMap known = viewOf(remote, state).known;
-    for (int i = 0; i < told.size() && told.get(i).offset() < size; i++) {
-      Entry entry = told.get(i);
-      known = known.with(entry.to(size));
+  /** Keeps keys for later batches, if their round goes on. */
+  private synchronized void keep(View at, long round, ExposureMap told, long size) {
+    View now = viewOf(at.remote, at.region);
+    if (now.round == round) {
+      view = now.with(told, size);
     }
-    View made = new View(remote, state, known);
-    view = made;
-    return made;
   }
 
   /** Has the home expose a range. Holes stay unknown, unless the batch changes anything. */
-  private View learn(RemoteRegion remote, Transfer transfer, long offset, long end, boolean write)
+  private View learn(View at, Transfer transfer, long offset, long end, boolean write)
       throws TransferException, RpcException, InterruptedException {
     long size = sizeFor(transfer, end);
     ExposureMap told;
@@ -259,14 +268,18 @@ public final class RemoteMemory implements AutoCloseable {
     } else {
       told = transfer.expose(offset, end, end, false);
     }
-    return add(remote, transfer.region(), told, sizeFor(transfer, end));
+    size = sizeFor(transfer, end);
+    if (!transfer.hasLoan()) {
+      keep(at, transfer.oldestRound(), told, size);
+    }
+    return at.with(told, size);
   }
 
   private static ExposureMap exposeForWriting(
       Transfer transfer, long offset, long end, long from, long to)
       throws TransferException, RpcException, InterruptedException {
     try {
-      return transfer.expose(from, end, to, true);
+      return transfer.expose(from, offset, end, to, true);
     } catch (FsException e) {
       if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EDQUOT) {
         throw e;

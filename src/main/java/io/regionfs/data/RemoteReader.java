@@ -33,7 +33,7 @@ final class RemoteReader {
     boolean fresh = false; // whether the word was read after this call began
     while (true) {
       long end = Math.min(wantedEnd, endOf(word));
-      ExposureMap map = region.exposures();
+      ExposureMap map = transfer.exposures();
       boolean known = offset < end && !mayGoOn(word, wantedEnd) && map.covers(offset, end, false);
       if (!fresh && !known) {
         word = transfer.refreshTo(wantedEnd);

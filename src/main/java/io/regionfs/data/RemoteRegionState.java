@@ -29,6 +29,10 @@ final class RemoteRegionState {
   private final boolean sizeSwappedByCall;
   private final long region;
   private volatile ExposureMap exposures = ExposureMap.EMPTY;
+
+  /** The {@link KnownRound} of the exposures. It is written after them. */
+  private volatile long round;
+
   private volatile long sizeWord = UNKNOWN;
   private volatile long mtimeNanos;
   private volatile long ctimeNanos;
@@ -89,14 +93,19 @@ final class RemoteRegionState {
     return writtenByHome;
   }
 
+  /** For their keys, see {@link Transfer#exposures}. */
   ExposureMap exposures() {
-    return exposures;
+    return round == link.round().number() ? exposures : ExposureMap.EMPTY;
   }
 
   /** Replaces what is known of a range by the home's answer. */
   synchronized void merge(long from, Exposures answer) {
     writtenByHome |= answer.getWrittenByHome();
-    exposures = addTo(exposures.cleared(from, answer.getCoveredTo()), answer);
+    if (answer.getLoan() == 0 && answer.getRound() >= round) {
+      ExposureMap kept = answer.getRound() == round ? exposures : ExposureMap.EMPTY;
+      exposures = addTo(kept.cleared(from, answer.getCoveredTo()), answer);
+      round = answer.getRound();
+    }
   }
 
   static ExposureMap addTo(ExposureMap map, Exposures answer) {

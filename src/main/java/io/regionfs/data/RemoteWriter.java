@@ -238,7 +238,7 @@ final class RemoteWriter {
     RemoteRegionState region = transfer.region();
     long end = offset + length;
     long word = region.sizeWord();
-    ExposureMap map = region.exposures();
+    ExposureMap map = transfer.exposures();
     if (word == RemoteRegionState.UNKNOWN
         || end > Slot.sizeOf(word)
         || !map.covers(offset, end, true)) {
@@ -367,7 +367,7 @@ final class RemoteWriter {
    */
   @Nullable ExposureMap writable(Transfer transfer, long offset, long end, long wanted)
       throws TransferException, RpcException, InterruptedException {
-    ExposureMap map = transfer.region().exposures();
+    ExposureMap map = transfer.exposures();
     if (map.covers(offset, end, true)) {
       return map;
     }

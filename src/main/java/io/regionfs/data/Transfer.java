@@ -32,13 +32,15 @@ final class Transfer implements AutoCloseable {
    *  64  mtime, ctime     written to the slot from here
    *  80  old size word    receives the old value of a compare-and-swap
    *  88  written range    written to the slot from here
-   *  96  spare (32)
+   *  96  round            receives the number of the home's round of keys
+   * 104  spare (24)
    * </pre>
    */
   private static final int TIMES = Slot.BYTES;
 
   private static final int OLD_WORD = TIMES + 2 * Long.BYTES;
   private static final int RANGE = OLD_WORD + Long.BYTES;
+  private static final int ROUND = RANGE + Long.BYTES;
 
   /** Operations of a batch that are kept free for the times, the size and the slot. */
   private static final int RESERVED_OPERATIONS = 3;
@@ -69,6 +71,11 @@ final class Transfer implements AutoCloseable {
 
   /** The bytes of data in the batch. */
   private long batchBytes;
+
+  /** Not 0: the home has lent keys to this transfer alone. */
+  private long loan;
+
+  private long oldestRound = Long.MAX_VALUE;
 
   @MustBeClosed
   private Transfer(Source source, RemoteRegionState region) {
@@ -175,6 +182,39 @@ final class Transfer implements AutoCloseable {
   @Override
   public void close() {
     source.workspaces().giveBack(work);
+    if (loan != 0 && region.link().connection().isOpen()) {
+      source.caller().tell(region.link(), HomeCall.newBuilder().setReturnLoan(loan).build());
+    }
+  }
+
+  /** Of the keys that the home has given to this transfer. */
+  long oldestRound() {
+    return oldestRound;
+  }
+
+  boolean hasLoan() {
+    return loan != 0;
+  }
+
+  /** The keys that this host has and may use now. Clears the batch, if it has to ask. */
+  ExposureMap exposures() throws TransferException, InterruptedException {
+    if (region.exposures().next(0) == null) {
+      return ExposureMap.EMPTY;
+    }
+    confirmRound();
+    return region.exposures();
+  }
+
+  /** Reads the number of the home's round, unless this host has lately seen it. */
+  void confirmRound() throws TransferException, InterruptedException {
+    KnownRound round = region.link().round();
+    if (round.isStale()) {
+      long askedAt = round.now();
+      clear();
+      batch.read(scratch + ROUND, work.key(), round.address(), round.key(), Long.BYTES);
+      execute(0);
+      round.onSeen(Memory.getLong(scratch + ROUND), askedAt);
+    }
   }
 
   /** Reads only the slot, and returns its size word. */
@@ -263,10 +303,16 @@ final class Transfer implements AutoCloseable {
    */
   ExposureMap expose(long from, long needed, long wanted, boolean write)
       throws TransferException, RpcException, InterruptedException {
+    return expose(from, from, needed, wanted, write);
+  }
+
+  /** The same, if the bytes before {@code first} are not needed now. They may then be missing. */
+  ExposureMap expose(long from, long first, long needed, long wanted, boolean write)
+      throws TransferException, RpcException, InterruptedException {
     ExposureMap told = ExposureMap.EMPTY;
     long position = from;
     while (position < needed) {
-      Exposures answer = ask(position, wanted, write);
+      Exposures answer = ask(position, Math.max(position, first), needed, wanted, write);
       if (answer.getRegion() != region.region()) {
         throw new TransferException(
             Reason.REMOTE_ACCESS, "region " + inode() + " has moved away and back");
@@ -286,16 +332,26 @@ final class Transfer implements AutoCloseable {
     return told;
   }
 
-  private Exposures ask(long from, long to, boolean write)
+  private Exposures ask(long from, long first, long needed, long to, boolean write)
       throws RpcException, InterruptedException {
     Expose.Builder range =
         Expose.newBuilder()
             .setOffset(from)
             .setLength(to - from)
+            .setNeededOffset(first)
+            .setNeededLength(needed - first)
+            .setLoan(loan)
             .setWrite(write)
             .setKnowsCopies(true)
             .setForwards(true);
-    return call(HomeCall.newBuilder().setExpose(range), to - from).getExposures();
+    KnownRound round = region.link().round();
+    long askedAt = round.now();
+    Exposures answer = call(HomeCall.newBuilder().setExpose(range), to - from).getExposures();
+    round.onAnswer(answer, askedAt);
+    oldestRound =
+        Math.min(oldestRound, answer.getWrittenByHome() ? round.number() : answer.getRound());
+    loan = answer.getLoan() != 0 ? answer.getLoan() : loan;
+    return answer;
   }
 
   /**
@@ -307,9 +363,8 @@ final class Transfer implements AutoCloseable {
       throws TransferException, InterruptedException {
     long position = from;
     long holes = 0;
-    int index = map.firstEndingAfter(from);
     while (position < to) {
-      Entry entry = index < map.size() ? map.get(index) : null;
+      Entry entry = map.next(position);
       long start = entry == null ? to : Math.min(to, Math.max(entry.offset(), position));
       if (start > position) {
         Memory.fill(local.address + (position - from), start - position, (byte) 0);
@@ -324,7 +379,6 @@ final class Transfer implements AutoCloseable {
             entry.key(),
             (int) (end - position));
         position = end;
-        index += end == entry.end() ? 1 : 0;
       }
     }
     execute(to - from);
@@ -340,10 +394,9 @@ final class Transfer implements AutoCloseable {
       throws TransferException, InterruptedException {
     source.traffic().oneSided().written(to - from);
     long position = from;
-    for (int index = map.firstEndingAfter(from); position < to; ) {
-      Entry entry = map.get(index);
+    while (position < to) {
+      Entry entry = map.at(position);
       long end = nextPiece(position, Math.min(to, entry.end()), to - from);
-      index += end == entry.end() ? 1 : 0;
       long part = local.address + (position - from);
       int length = (int) (end - position);
       if (batch.size() == storedTo) {

@@ -18,6 +18,7 @@ import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.Append;
 import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.Expose;
+import io.regionfs.proto.Exposures;
 import io.regionfs.proto.FindAppend;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
@@ -32,12 +33,14 @@ import io.regionfs.replication.WriteLeaseHolder;
 import io.regionfs.store.AppendLock;
 import io.regionfs.store.AppendLog;
 import io.regionfs.store.BackupReplicas;
+import io.regionfs.store.KeyRequest;
 import io.regionfs.store.LayoutFence;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.MappedChunk;
 import io.regionfs.store.MemoryBytes;
 import io.regionfs.store.MemorySource;
+import io.regionfs.store.SlotTable;
 import io.regionfs.store.Staging;
 import io.regionfs.store.Wanted;
 import io.regionfs.verbs.Access;
@@ -50,6 +53,8 @@ import org.jspecify.annotations.Nullable;
 final class DataCalls {
   /** A reservation of this length is only a turn to append: such appends are part of a call. */
   private static final long TURN_BYTES = 1;
+
+  private static final long MOST_EXPOSED_BYTES = 64 * MappedChunk.BYTES;
 
   private final LentMemory memory;
   private final RangeCopies copies;
@@ -158,6 +163,10 @@ final class DataCalls {
           return HomeReplies.DONE;
         }
         return HomeReplies.fenced(memory.fence(inode, NodeId.NONE, call.getFence()));
+      }
+      case RETURN_LOAN -> {
+        memory.endLoan(call.getReturnLoan());
+        return HomeReplies.DONE;
       }
       case DROP -> {
         memory.drop(inode);
@@ -315,7 +324,7 @@ final class DataCalls {
     return primary.writer().call(lease, call);
   }
 
-  private static Reply expose(LentRegion region, HomeCall call, NodeId caller, Access access) {
+  private Reply expose(LentRegion region, HomeCall call, NodeId caller, Access access) {
     Expose ask = call.getExpose();
     OffsetChecks.checkAllocation(ask.getOffset(), ask.getLength());
     region.changes().requireHome();
@@ -340,12 +349,33 @@ final class DataCalls {
     return reply;
   }
 
-  private static Reply exposed(LentRegion region, Expose ask, Access access) {
-    long length = Math.min(ask.getLength(), LentRegion.MAX_EXPOSURES * MappedChunk.BYTES);
-    Wanted wanted = Wanted.of(ask.getWrite(), access);
-    LentRegion.Exposed exposed = region.expose(ask.getOffset(), length, wanted);
+  private Reply exposed(LentRegion region, Expose ask, Access access) {
+    KeyRequest request = requestOf(ask, access);
+    Exposures.Builder answer = Exposures.newBuilder().setRegion(region.id());
+    if (request.followsRounds()) { // first, so that no key is of an earlier round
+      SlotTable.Place place = memory.keyRounds().place(access);
+      answer
+          .setRound(memory.keyRounds().current())
+          .setRoundAddress(place.address())
+          .setRoundKey(place.key());
+    }
+    LentRegion.Exposed exposed = region.expose(request);
     // A reader may get the key of a write lease. It must not write past the backups with it.
-    return HomeReplies.exposed(region, exposed, ask.getWrite() || region.changes().order() == null);
+    return HomeReplies.exposed(answer, exposed, ask.getWrite() || region.changes().order() == null);
+  }
+
+  private static KeyRequest requestOf(Expose ask, Access access) {
+    long from = ask.getOffset();
+    long to = from + Math.min(ask.getLength(), MOST_EXPOSED_BYTES);
+    long needed = ask.getNeededOffset();
+    if (ask.getNeededLength() != 0
+        && (needed < from || needed >= to || ask.getNeededLength() < 0)) {
+      throw new FsException(Errno.EINVAL, "the needed part is not within the range");
+    }
+    long neededTo =
+        ask.getNeededLength() == 0 ? needed : needed + Math.min(ask.getNeededLength(), to - needed);
+    return new KeyRequest(
+        from, to, Wanted.of(ask.getWrite(), access), needed, neededTo, ask.getLoan());
   }
 
   private static void allocate(LentRegion region, Allocate ask) {

@@ -280,7 +280,8 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   /** Whether a host that may not change anything may make this call. */
   private static boolean isReading(HomeCall call) {
     return switch (call.getCallCase()) {
-      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, FIND_MISSING, EQUAL_BACKUPS -> true;
+      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, FIND_MISSING, EQUAL_BACKUPS, RETURN_LOAN ->
+          true;
       case CACHE -> CacheCalls.isReading(call.getCache());
       case EXPOSE -> !call.getExpose().getWrite();
       default -> false;

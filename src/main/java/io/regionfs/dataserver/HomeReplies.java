@@ -30,7 +30,7 @@ import io.regionfs.replication.PrimaryReplica;
 import io.regionfs.replication.WriteLeaseHolder;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.store.AllowanceCheck;
-import io.regionfs.store.Exposure;
+import io.regionfs.store.ExposedRange;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.SlotTable;
 import io.regionfs.store.Staging;
@@ -74,10 +74,12 @@ final class HomeReplies {
     return reply(HomeReply.newBuilder().setAttached(attached));
   }
 
-  static Reply exposed(LentRegion region, LentRegion.Exposed exposed, boolean mayWrite) {
-    Exposures.Builder exposures =
-        Exposures.newBuilder().setCoveredTo(exposed.coveredTo()).setRegion(region.id());
-    for (Exposure exposure : exposed.exposures()) {
+  /**
+   * @param exposures has the region and the round
+   */
+  static Reply exposed(Exposures.Builder exposures, LentRegion.Exposed exposed, boolean mayWrite) {
+    exposures.setCoveredTo(exposed.coveredTo()).setLoan(exposed.loan());
+    for (ExposedRange exposure : exposed.exposures()) {
       exposures
           .addExposuresBuilder()
           .setOffset(exposure.offset())

@@ -11,7 +11,8 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.placement.Placer;
 import io.regionfs.proto.TakeOverProgress;
-import io.regionfs.store.Exposure;
+import io.regionfs.store.ExposedRange;
+import io.regionfs.store.KeyRequest;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.Pages;
 import io.regionfs.store.Wanted;
@@ -280,11 +281,11 @@ final class Resync {
    * end; {@code data} if they have to be sent.
    */
   private long pull(Backup backup, long data, long dataEnd) {
-    Exposure exposure = backup.mayPull() && dataEnd - data > PIECE_BYTES ? exposed(data) : null;
+    ExposedRange exposure = backup.mayPull() && dataEnd - data > PIECE_BYTES ? exposed(data) : null;
     if (exposure == null) {
       return data;
     }
-    long end = Math.min(dataEnd, exposure.offset() + exposure.length());
+    long end = Math.min(dataEnd, exposure.end());
     end = Math.min(end, (data / PULLED_BYTES + 1) * PULLED_BYTES);
     io.regionfs.proto.Exposure range =
         io.regionfs.proto.Exposure.newBuilder()
@@ -300,10 +301,12 @@ final class Resync {
     return data;
   }
 
-  /** Null if the device refuses. */
-  private @Nullable Exposure exposed(long offset) {
+  /** Null if the device refuses, or keys are scarce. */
+  private @Nullable ExposedRange exposed(long offset) {
     try {
-      return region.expose(offset, 1, Wanted.READ).exposures().stream().findFirst().orElse(null);
+      LentRegion.Exposed exposed = region.expose(new KeyRequest(offset, offset + 1, Wanted.READ));
+      region.endLoan(exposed);
+      return exposed.loan() != 0 ? null : exposed.exposures().stream().findFirst().orElse(null);
     } catch (FsException e) {
       LOG.debug("region {} is not exposed to its backup: {}", inode, e.getMessage());
       return null;

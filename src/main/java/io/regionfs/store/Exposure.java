@@ -5,17 +5,29 @@ import io.regionfs.verbs.Access;
 import io.regionfs.verbs.RegisteredMemory;
 import java.util.function.BooleanSupplier;
 
-/** A part of one chunk that other hosts may touch one-sided until it is closed. */
-public final class Exposure {
-  private final MappedChunk piece;
-  private final long offset;
-  private final Access access;
+/** One key, with which other hosts may touch ranges of one chunk until it is closed. */
+final class Exposure {
+  /**
+   * What is registered.
+   *
+   * @param ranges those that hosts are told. They change under the region's exclusive lock and that
+   *     of {@link Exposures}
+   * @param sparse whether the key spans the chunk and pins nothing, so that it can get more ranges.
+   *     Otherwise the ranges lie one after the other
+   */
+  record Shape(MappedChunk piece, ExtentSet ranges, Access access, boolean sparse) {
+    long pinnedBytes() {
+      return sparse ? 0 : ranges.bytes();
+    }
+  }
+
+  private final Shape shape;
   private final RegisteredMemory memory;
   private final BooleanSupplier lostPages;
 
   /**
-   * Set before closing starts. From then on, no host gets this exposure any more. Guarded by {@link
-   * Exposures}.
+   * Whether no further host gets this exposure. Set before closing starts, at the latest. Guarded
+   * by {@link Exposures}.
    */
   private boolean withdrawn;
 
@@ -27,50 +39,38 @@ public final class Exposure {
    *
    * @param lostPages as {@code PinWatch#watch} returns it
    */
-  Exposure(
-      MappedChunk piece,
-      long offset,
-      Access access,
-      RegisteredMemory memory,
-      BooleanSupplier lostPages) {
-    this.lostPages = lostPages;
-    this.piece = piece;
-    this.offset = offset;
-    this.access = access;
+  Exposure(Shape shape, RegisteredMemory memory, BooleanSupplier lostPages) {
+    this.shape = shape;
     this.memory = memory;
+    this.lostPages = lostPages;
   }
 
-  MappedChunk piece() {
-    return piece;
+  Shape shape() {
+    return shape;
   }
 
-  /** Where it starts in the region. */
-  public long offset() {
-    return offset;
+  ExtentSet ranges() {
+    return shape.ranges;
   }
 
-  long end() {
-    return offset + memory.length();
+  long pinnedBytes() {
+    return shape.pinnedBytes();
   }
 
-  public long length() {
-    return memory.length();
+  boolean writable() {
+    return shape.access == Access.REMOTE_WRITE;
   }
 
-  public boolean writable() {
-    return access == Access.REMOTE_WRITE;
-  }
-
-  Access access() {
-    return access;
-  }
-
-  public long remoteAddress() {
-    return memory.remoteAddress();
-  }
-
-  public int remoteKey() {
-    return memory.remoteKey();
+  /** The one of its ranges that contains a position. */
+  ExposedRange rangeAround(long position) {
+    long from = ranges().startOfRange(position);
+    long before = shape.sparse ? from % MappedChunk.BYTES : ranges().bytesBelow(from);
+    return new ExposedRange(
+        from,
+        ranges().nextGap(position) - from,
+        memory.remoteAddress() + before,
+        memory.remoteKey(),
+        writable());
   }
 
   /**
@@ -102,7 +102,7 @@ public final class Exposure {
     if (!closed) {
       closed = true;
       memory.close();
-      piece.release();
+      shape.piece.release();
     }
   }
 }

@@ -3,6 +3,8 @@ package io.regionfs.store;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.store.Exposure.Shape;
+import io.regionfs.store.KeyLedger.Term;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
@@ -10,17 +12,15 @@ import io.regionfs.verbs.RegisteredMemory;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Iterator;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The exposures of all regions. Their number and the memory that they pin are limited. At the
- * limit, the exposures that were asked for least recently are closed. If a host still uses the key
- * of such an exposure, its connection ends, and it asks for a new exposure.
+ * The exposures of all regions. A {@link KeyLedger} limits their number and the memory that they
+ * pin.
  *
  * <p>The lock of this object guards the lists and the numbers. It is taken after a region's lock.
  * It is not held while memory is registered or deregistered, which may take long. An exposure stays
@@ -30,25 +30,19 @@ import org.jspecify.annotations.Nullable;
 final class Exposures implements AutoCloseable {
   private final Fabric fabric;
   private final long pinBudgetBytes;
-  private final int limit;
+  private final KeyRounds rounds;
   private final long maxBytes;
   private final PinWatch pins;
 
   @GuardedBy("this")
-  private final LinkedHashSet<Exposure> leastRecentFirst = new LinkedHashSet<>();
-
-  @GuardedBy("this")
-  private long pinnedBytes;
-
-  /** Number of exposures, including those that are about to be registered. */
-  @GuardedBy("this")
-  private int count;
+  private final KeyLedger ledger;
 
   Exposures(Environment environment, Fabric fabric, Budget budget, long pinBudgetBytes, int limit) {
     this.pins = new PinWatch(environment, budget, () -> closeThoseWithLostPages(all()));
     this.fabric = fabric;
     this.pinBudgetBytes = pinBudgetBytes;
-    this.limit = limit;
+    this.rounds = new KeyRounds(environment, fabric);
+    this.ledger = new KeyLedger(environment, rounds, pinBudgetBytes, limit);
     this.maxBytes =
         Math.min(
             Math.min(MappedChunk.BYTES, Pages.down(fabric.limits().registrationBytes())),
@@ -63,16 +57,32 @@ final class Exposures implements AutoCloseable {
     return maxBytes;
   }
 
+  KeyRounds rounds() {
+    return rounds;
+  }
+
+  /** Whether a key can have several ranges from the start. */
+  boolean gathers() {
+    return fabric.pinsFiles();
+  }
+
+  /** Whether a key can span holes. A read-only host could give them memory by reading them. */
+  boolean spansHoles(Access access) {
+    return !fabric.pinsFiles()
+        && access != Access.READ_ONLY_HOSTS
+        && fabric.limits().registrationBytes() >= MappedChunk.BYTES;
+  }
+
   long pinBudgetBytes() {
     return pinBudgetBytes;
   }
 
   synchronized long pinnedBytes() {
-    return pinnedBytes;
+    return ledger.pinnedBytes();
   }
 
   synchronized int count() {
-    return count;
+    return ledger.count();
   }
 
   synchronized int countOf(Collection<MappedChunk> pieces) {
@@ -82,135 +92,126 @@ final class Exposures implements AutoCloseable {
   synchronized long pinnedBytesOf(Collection<MappedChunk> pieces) {
     return pieces.stream()
         .flatMap(piece -> piece.exposures().stream())
-        .mapToLong(Exposure::length)
+        .mapToLong(Exposure::pinnedBytes)
         .sum();
   }
 
-  /**
-   * Returns the exposure that contains this position, permits the access and reaches furthest, or
-   * null if there is none. Marks it as used.
-   */
-  synchronized @Nullable Exposure find(MappedChunk piece, long position, Wanted wanted) {
-    Exposure best = null;
-    for (Exposure exposure : piece.exposures()) {
-      if (isUsable(exposure, wanted)
-          && exposure.offset() <= position
-          && exposure.end() > position
-          && (best == null || exposure.end() > best.end())) {
-        best = exposure;
-      }
-    }
-    if (best != null) {
-      leastRecentFirst.remove(best);
-      leastRecentFirst.add(best);
-    }
-    return best;
+  /** The exposures of a chunk that permit the access, and that further hosts may get. */
+  synchronized List<Exposure> usable(MappedChunk piece, Wanted wanted) {
+    List<Exposure> found = new ArrayList<>(piece.exposures());
+    found.removeIf(one -> one.withdrawn() || !wanted.isMetBy(one.shape().access()));
+    return found;
   }
 
-  /** The part of a range around a position that no usable exposure covers: {from, to}. */
-  synchronized long[] uncovered(
-      MappedChunk piece, long from, long to, long position, Wanted wanted) {
-    long[] gap = {from, to};
-    for (Exposure exposure : piece.exposures()) {
-      if (isUsable(exposure, wanted)) {
-        if (exposure.end() <= position) {
-          gap[0] = Math.max(gap[0], exposure.end());
-        } else if (exposure.offset() > position) {
-          gap[1] = Math.min(gap[1], exposure.offset());
-        }
-      }
-    }
-    return gap;
+  /** Gives an exposure out again. Returns false if it was just evicted, or cannot be held. */
+  synchronized boolean renew(Exposure exposure, Term term) {
+    return !exposure.withdrawn() && ledger.renew(exposure, term);
   }
 
-  private static boolean isUsable(Exposure exposure, Wanted wanted) {
-    return !exposure.withdrawn() && wanted.isMetBy(exposure.access());
+  /** Adds a range that holds memory to a sparse exposure. */
+  synchronized void extend(Exposure exposure, long from, long to) {
+    exposure.ranges().add(from, to);
+  }
+
+  /** No further host gets these. Those that have them may go on using them in this round. */
+  synchronized void supersede(List<Exposure> exposures) {
+    exposures.forEach(Exposure::withdraw);
+  }
+
+  synchronized long beginLoan() {
+    return ledger.beginLoan();
+  }
+
+  /** Closes the exposures of a loan. Does nothing if there is no such loan. */
+  void endLoan(long loan) {
+    evict(take(keys -> keys.endLoan(loan)));
+  }
+
+  private synchronized List<Exposure> take(Function<KeyLedger, List<Exposure>> choice) {
+    return choice.apply(ledger);
   }
 
   /**
-   * Exposes a range of one chunk. All of the range holds memory, and the caller's lock of the
-   * region keeps it so. The caller has the chunk in use.
+   * Exposes ranges of one chunk. They hold memory, and the caller's lock of the region keeps it so.
+   * The caller has the chunk in use. Returns null if keys that others use leave no room.
    *
    * @param isDirect whether the region is direct, at any later time
-   * @throws FsException ENOMEM when the device refuses
+   * @throws FsException ENOMEM if the device refuses for another reason
    */
-  Exposure expose(MappedChunk piece, long from, long to, Access access, BooleanSupplier isDirect) {
-    makeRoom(to - from);
-    boolean done = false;
+  @Nullable Exposure expose(Shape shape, Term term, long loan, BooleanSupplier isDirect) {
+    synchronized (this) {
+      if (!ledger.reserve(shape.pinnedBytes(), term, loan)) {
+        return null;
+      }
+    }
+    Exposure made = null;
     try {
-      if (!piece.tryUse()) {
-        throw new IllegalStateException("the piece is not in use");
-      }
-      RegisteredMemory memory = register(piece, from, to - from, access);
-      BooleanSupplier lostPages =
-          memory.isPinned() ? pins.watch(memory.address(), to - from, isDirect) : () -> false;
-      Exposure exposure = new Exposure(piece, from, access, memory, lostPages);
+      evict(take(KeyLedger::takeExcess));
+      made = open(shape, isDirect);
+    } catch (IOException e) {
       synchronized (this) {
-        piece.exposures().add(exposure);
-        leastRecentFirst.add(exposure);
+        if (!ledger.onRefused(term, loan)) {
+          throw new FsException(Errno.ENOMEM, "cannot register memory: " + e.getMessage(), e);
+        }
       }
-      done = true;
-      return exposure;
     } finally {
-      if (!done) {
-        synchronized (this) {
-          pinnedBytes -= to - from;
-          count--;
+      synchronized (this) {
+        if (made == null) {
+          ledger.cancel(shape.pinnedBytes(), term);
+        } else {
+          shape.piece().exposures().add(made);
+          ledger.onRegistered(made, term, loan);
         }
       }
     }
+    return made;
   }
 
+  private Exposure open(Shape shape, BooleanSupplier isDirect) throws IOException {
+    List<Fabric.PageRange> ranges = new ArrayList<>();
+    shape
+        .ranges()
+        .forEach(
+            0,
+            Long.MAX_VALUE,
+            (from, to) ->
+                ranges.add(new Fabric.PageRange(shape.piece().addressOf(from), to - from)));
+    RegisteredMemory memory = register(shape, ranges);
+    if (!shape.piece().tryUse()) {
+      throw new IllegalStateException("the piece is not in use");
+    }
+    return new Exposure(
+        shape, memory, memory.isPinned() ? pins.watch(ranges, isDirect) : () -> false);
+  }
+
+  /** The device's limits may be lower than the configured ones, so idle exposures give way. */
   @SuppressWarnings("MustBeClosedChecker") // the exposure closes it
-  private RegisteredMemory register(MappedChunk piece, long from, long length, Access access) {
-    try {
-      return fabric.registerFile(piece.addressOf(from), length, access);
-    } catch (IOException first) {
-      // The device's limits may be lower than the configured ones: close half of the exposures,
-      // then try once more.
-      evict(withdrawDownTo(pinnedBytes() / 2, count() / 2));
+  private RegisteredMemory register(Shape shape, List<Fabric.PageRange> ranges) throws IOException {
+    while (true) {
       try {
-        return fabric.registerFile(piece.addressOf(from), length, access);
+        if (shape.sparse()) {
+          return fabric.registerSparse(shape.piece().address(), MappedChunk.BYTES, shape.access());
+        }
+        return ranges.size() > 1
+            ? fabric.registerGathered(ranges, shape.access())
+            : fabric.registerFile(ranges.get(0).address(), ranges.get(0).length(), shape.access());
       } catch (IOException e) {
-        e.addSuppressed(first);
-        piece.release();
-        throw new FsException(Errno.ENOMEM, "cannot register memory: " + e.getMessage(), e);
+        List<Exposure> victims =
+            take(keys -> keys.takeIdleDownTo(keys.pinnedBytes() / 2, keys.count() / 2));
+        if (victims.isEmpty()) {
+          throw e;
+        }
+        evict(victims);
       }
     }
-  }
-
-  private void makeRoom(long bytes) {
-    synchronized (this) {
-      pinnedBytes += bytes;
-      count++;
-    }
-    evict(withdrawDownTo(pinBudgetBytes, limit));
-  }
-
-  private synchronized List<Exposure> withdrawDownTo(long bytes, int number) {
-    List<Exposure> victims = new ArrayList<>();
-    long pinned = pinnedBytes;
-    int left = count;
-    Iterator<Exposure> candidates = leastRecentFirst.iterator();
-    while ((pinned > bytes || left > number) && candidates.hasNext()) {
-      Exposure victim = candidates.next();
-      victim.withdraw();
-      candidates.remove();
-      victims.add(victim);
-      pinned -= victim.length();
-      left--;
-    }
-    return victims;
   }
 
   private void evict(List<Exposure> victims) {
     for (Exposure victim : victims) {
       victim.close();
       synchronized (this) {
-        if (victim.piece().exposures().remove(victim)) {
-          leastRecentFirst.remove(victim);
-          pinnedBytes -= victim.length();
-          count--;
+        if (victim.shape().piece().exposures().remove(victim)) {
+          ledger.onClosed(victim);
         }
       }
     }
@@ -221,7 +222,7 @@ final class Exposures implements AutoCloseable {
    * it is exposed again.
    */
   void closeOverlapping(Collection<MappedChunk> pieces, long from, long to) {
-    close(pieces, exposure -> exposure.offset() < to && exposure.end() > from);
+    close(pieces, exposure -> exposure.ranges().intersects(from, to));
   }
 
   /** Closes the exposures that permit writing. */
@@ -244,7 +245,7 @@ final class Exposures implements AutoCloseable {
   }
 
   private synchronized List<Exposure> all() {
-    return new ArrayList<>(leastRecentFirst);
+    return ledger.keys();
   }
 
   private void closeThoseWithLostPages(List<Exposure> candidates) {
@@ -273,6 +274,7 @@ final class Exposures implements AutoCloseable {
   @Override
   public void close() {
     pins.close();
-    evict(withdrawDownTo(0, 0));
+    evict(all());
+    rounds.close();
   }
 }

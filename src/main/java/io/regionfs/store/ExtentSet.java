@@ -67,6 +67,12 @@ public final class ExtentSet {
   private int count;
   private long bytes;
 
+  static ExtentSet of(long from, long to) {
+    ExtentSet set = new ExtentSet();
+    set.add(from, to);
+    return set;
+  }
+
   int count() {
     return count;
   }
@@ -74,6 +80,12 @@ public final class ExtentSet {
   /** Sum of the lengths of all ranges. */
   public long bytes() {
     return bytes;
+  }
+
+  long bytesBelow(long position) {
+    long[] sum = {0};
+    forEach(0, position, (from, to) -> sum[0] += to - from);
+    return sum[0];
   }
 
   /** The end of the last range, or 0. */

@@ -313,6 +313,15 @@ public final class LentMemory implements Regions {
     return staging;
   }
 
+  public KeyRounds keyRounds() {
+    return host.exposures().rounds();
+  }
+
+  /** Closes the keys that a host has got for one transfer. */
+  public void endLoan(long loan) {
+    host.exposures().endLoan(loan);
+  }
+
   public SmallFileReplies smallFiles() {
     return smallFiles;
   }

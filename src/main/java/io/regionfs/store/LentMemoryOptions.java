@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.posix.MappingLimit;
 import java.nio.file.Path;
 
 /**
@@ -14,8 +15,7 @@ import java.nio.file.Path;
  *     allows huge pages
  * @param pinBudgetBytes most bytes registered for other hosts at once
  * @param maxExposures most exposures at once
- * @param maxMappings most chunks mapped at once, which should be more than {@code maxExposures};
- *     the kernel allows 65,530 mappings in a process (vm.max_map_count), and the JVM needs some
+ * @param maxMappings most chunks mapped at once, unless more are exposed
  */
 public record LentMemoryOptions(
     Path directory,
@@ -25,8 +25,10 @@ public record LentMemoryOptions(
     long pinBudgetBytes,
     int maxExposures,
     int maxMappings) {
-  public static final int DEFAULT_MAX_EXPOSURES = 8 << 10;
-  public static final int DEFAULT_MAX_MAPPINGS = 16 << 10;
+  /** A key keeps its chunk mapped, and on some devices has a second mapping. */
+  public static final int DEFAULT_MAX_EXPOSURES = MappingLimit.ofHost() / 3;
+
+  public static final int DEFAULT_MAX_MAPPINGS = MappingLimit.ofHost() / 6;
 
   public LentMemoryOptions {
     if (budgetBytes < 0) {

@@ -11,7 +11,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Atomics;
-import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -26,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  * moved over them.
  */
 public final class LentRegion {
-  /** Most exposures in one answer: it must fit a message. */
-  public static final int MAX_EXPOSURES = 64;
+  /** Most ranges in one answer: it must fit a message. */
+  public static final int MAX_EXPOSURES = 512;
 
   /** The {@link #memoryMark} of a region that holds too little memory for a huge page. */
   static final long NOTHING_HUGE = 0;
@@ -455,17 +454,24 @@ public final class LentRegion {
   /**
    * Exposures of a range, in the order of their offsets and complete up to {@code coveredTo}, and
    * perhaps of other ranges.
+   *
+   * @param loan not 0: they are for one transfer, after which {@link #endLoan} is due
    */
-  public record Exposed(List<Exposure> exposures, long coveredTo) {}
+  public record Exposed(List<ExposedRange> exposures, long coveredTo, long loan) {}
 
   /** Exposes the memory in a range. For a writer, the whole range gets memory first. */
-  public Exposed expose(long offset, long length, Wanted wanted) {
-    return lentSlot.withAllowance(() -> tryExpose(offset, length, wanted));
+  public Exposed expose(KeyRequest ask) {
+    return lentSlot.withAllowance(() -> tryExpose(ask));
   }
 
-  private Exposed tryExpose(long offset, long length, Wanted wanted) {
-    long end = offset + length;
-    long pinBytesPerAnswer = host.exposures().pinBudgetBytes() / 2;
+  public void endLoan(Exposed exposed) {
+    host.exposures().endLoan(exposed.loan);
+  }
+
+  private Exposed tryExpose(KeyRequest ask) {
+    long offset = ask.from();
+    long end = ask.to();
+    Wanted wanted = ask.wanted();
     if (wanted.writes()) {
       lock.exclusiveToWrite();
     } else {
@@ -476,7 +482,7 @@ public final class LentRegion {
       PassthroughMode direct = lentSlot.direct();
       PieceMemory cached = pieces;
       if (cached != null && direct == null) {
-        return cached.expose(offset, end, wanted);
+        return cached.expose(ask, host.exposures());
       }
       boolean grows = !memory.extents().contains(offset, end);
       if (direct != null) {
@@ -484,23 +490,7 @@ public final class LentRegion {
       } else if (wanted.writes()) {
         memory.allocate(offset, end);
       }
-      List<Exposure> exposures = new ArrayList<>();
-      long pinned = 0;
-      long at = memory.extents().nextMember(offset);
-      while (at >= 0 && at < Math.min(end, limit)) {
-        // With more, the last exposures of an answer could evict the first ones.
-        if (exposures.size() == MAX_EXPOSURES || pinned >= pinBytesPerAnswer) {
-          return new Exposed(exposures, at);
-        }
-        Exposure exposure = memory.exposeAround(at, wanted, limit);
-        exposures.add(exposure);
-        pinned += exposure.length();
-        at = memory.extents().nextMember(exposure.end());
-      }
-      if (direct == null && !grows && exposures.size() == 1) {
-        memory.exposeNeighbours(exposures, MAX_EXPOSURES, pinBytesPerAnswer, wanted);
-      }
-      return new Exposed(exposures, end);
+      return new KeyGrant(memory, slot, host.exposures(), ask, limit).answer(grows);
     } finally {
       lock.unlockExclusive();
     }

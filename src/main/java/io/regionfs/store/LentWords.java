@@ -78,13 +78,25 @@ public final class LentWords {
 
   private long changeByDevice(ChangeWord ask, long size) {
     long offset = ask.getOffset();
-    Exposure exposure = memory.exposeAround(offset, Wanted.WRITE, size);
-    long inExposure = offset - exposure.offset();
-    CompareAndSwap.Word word =
-        new CompareAndSwap.Word(
-            exposure.piece().addressOf(offset),
-            exposure.remoteAddress() + inExposure,
-            exposure.remoteKey());
+    KeyRequest request = new KeyRequest(offset, offset + Long.BYTES, Wanted.WRITE);
+    LentRegion.Exposed exposed =
+        new KeyGrant(memory, slot, host.exposures(), request, size).answer(true);
+    MappedChunk piece = memory.use(MappedChunk.indexOf(offset));
+    try {
+      ExposedRange range = exposed.exposures().get(0);
+      return changeByDevice(
+          ask,
+          new CompareAndSwap.Word(
+              piece.addressOf(offset),
+              range.remoteAddress() + offset - range.offset(),
+              range.remoteKey()));
+    } finally {
+      piece.release();
+      host.exposures().endLoan(exposed.loan());
+    }
+  }
+
+  private long changeByDevice(ChangeWord ask, CompareAndSwap.Word word) {
     if (!ask.getAdd()) {
       return host.loopback().exchange(word, ask.getExpected(), ask.getValue());
     }

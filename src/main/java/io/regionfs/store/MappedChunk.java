@@ -57,6 +57,10 @@ public final class MappedChunk {
     return start(indexOf(offset) + 1);
   }
 
+  long address() {
+    return address;
+  }
+
   /** The address of a byte of the region. The offset must be in this chunk. */
   public long addressOf(long offset) {
     return address + offset - start(index);
@@ -96,6 +100,10 @@ public final class MappedChunk {
       before = uses.get();
     }
     return false;
+  }
+
+  boolean isInUse() {
+    return uses.get() > 0;
   }
 
   public void release() {

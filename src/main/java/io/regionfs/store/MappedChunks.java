@@ -16,6 +16,9 @@ import java.util.concurrent.ConcurrentMap;
  * object. Eviction uses the clock algorithm, which approximates least recently used.
  */
 final class MappedChunks implements AutoCloseable {
+  /** Exposed chunks may be more than the limit, and each new mapping would visit them all. */
+  private static final int MOST_SKIPPED = 64;
+
   private final BackingFiles files;
   private final int limit;
 
@@ -54,7 +57,7 @@ final class MappedChunks implements AutoCloseable {
       if (!piece.tryUse()) {
         throw new IllegalStateException("a new piece cannot be used");
       }
-      evictDownTo(limit - 1, victims);
+      evictDownTo(limit - 1, MOST_SKIPPED, victims);
       pieces.put(index, piece);
       mapped.add(piece);
     }
@@ -74,16 +77,19 @@ final class MappedChunks implements AutoCloseable {
       // The kernel allows fewer mappings than configured: unmap half of the chunks, then try once
       // more.
       List<MappedChunk> victims = new ArrayList<>();
-      evictDownTo(mapped.size() / 2, victims);
+      evictDownTo(mapped.size() / 2, Integer.MAX_VALUE, victims);
       victims.forEach(MappedChunk::unmap);
       return files.map(inode, offset, MappedChunk.BYTES);
     }
   }
 
   @GuardedBy("this")
-  private void evictDownTo(int target, List<MappedChunk> victims) {
+  private void evictDownTo(int target, int mostInUse, List<MappedChunk> victims) {
+    int inUse = 0;
     // Two rounds, because in the first one all chunks may turn out to be recently used.
-    for (int steps = 2 * mapped.size(); mapped.size() > target && steps > 0; steps--) {
+    for (int steps = 2 * mapped.size();
+        mapped.size() > target && steps > 0 && inUse < mostInUse;
+        steps--) {
       Iterator<MappedChunk> first = mapped.iterator();
       MappedChunk piece = first.next();
       first.remove();
@@ -91,6 +97,7 @@ final class MappedChunks implements AutoCloseable {
         victims.add(piece);
       } else {
         mapped.add(piece);
+        inUse += piece.isInUse() ? 1 : 0;
       }
     }
   }
@@ -109,7 +116,7 @@ final class MappedChunks implements AutoCloseable {
   @Override
   public synchronized void close() {
     List<MappedChunk> victims = new ArrayList<>();
-    evictDownTo(0, victims);
+    evictDownTo(0, Integer.MAX_VALUE, victims);
     victims.forEach(MappedChunk::unmap);
   }
 }

@@ -425,7 +425,11 @@ final class PassthroughMode {
     long size = sync();
     long last = Math.min(end, size);
     if (offset < last && !fill && hasNoHoles()) {
-      memory.extents().add(Pages.down(offset), Pages.up(last));
+      memory
+          .extents()
+          .add(
+              MappedChunk.start(MappedChunk.indexOf(offset)),
+              Math.min(Pages.up(size), MappedChunk.endAround(last - 1)));
     } else if (offset < last) {
       if (fill) {
         reserve(offset, last, false);

@@ -2,7 +2,6 @@ package io.regionfs.store;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import java.util.List;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -60,13 +59,13 @@ final class PieceMemory {
    * Exposes the start of a range. Once pieces are evicted, each gets a key of its own, so that an
    * eviction breaks no read of a neighbour. The caller holds the exclusive lock.
    */
-  LentRegion.Exposed expose(long offset, long end, Wanted wanted) {
-    if (!memory.extents().contains(offset, offset + 1)) {
+  LentRegion.Exposed expose(KeyRequest ask, Exposures exposures) {
+    long hole = memory.extents().nextGap(ask.from());
+    if (hole == ask.from()) {
       throw new FsException(Errno.EIO, "that piece of the cached copy was evicted");
     }
-    long start = losesPieces ? CachedReplica.startOf(CachedReplica.pieceAt(offset)) : 0;
-    long limit = losesPieces ? start + CachedReplica.PIECE_BYTES : Long.MAX_VALUE;
-    Exposure exposure = memory.exposeWithin(offset, wanted, start, limit);
-    return new LentRegion.Exposed(List.of(exposure), Math.min(end, exposure.end()));
+    return new KeyGrant(memory, slot, exposures, ask.endingBy(hole), hole)
+        .inPiecesOf(losesPieces ? CachedReplica.PIECE_BYTES : MappedChunk.BYTES)
+        .answer(false);
   }
 }

@@ -3,7 +3,9 @@ package io.regionfs.store;
 import io.regionfs.posix.PageFrames;
 import io.regionfs.threads.DeferredTask;
 import io.regionfs.threads.Environment;
+import io.regionfs.verbs.Fabric;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -49,12 +51,24 @@ final class PinWatch implements AutoCloseable {
    *
    * @param isDirect whether programs can free pages now
    */
-  BooleanSupplier watch(long address, long bytes, BooleanSupplier isDirect) {
+  BooleanSupplier watch(List<Fabric.PageRange> ranges, BooleanSupplier isDirect) {
     PageFrames pages = start();
-    long pinned = pages.fingerprint(address, bytes);
+    long pinned = fingerprint(pages, ranges);
     return () ->
         isDirect.getAsBoolean()
-            && (pinned == PageFrames.INCOMPLETE || pages.fingerprint(address, bytes) != pinned);
+            && (pinned == PageFrames.INCOMPLETE || fingerprint(pages, ranges) != pinned);
+  }
+
+  private static long fingerprint(PageFrames pages, List<Fabric.PageRange> ranges) {
+    long all = 0;
+    for (Fabric.PageRange range : ranges) {
+      long one = pages.fingerprint(range.address(), range.length());
+      if (one == PageFrames.INCOMPLETE) {
+        return one;
+      }
+      all = 31 * all + one;
+    }
+    return all;
   }
 
   private synchronized PageFrames start() {

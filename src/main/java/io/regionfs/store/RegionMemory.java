@@ -20,9 +20,6 @@ import java.util.function.Consumer;
 final class RegionMemory {
   private static final int MADV_COLLAPSE = 25;
 
-  /** The shortest range that {@link #exposeNeighbours} exposes. */
-  private static final long NEIGHBOUR_BYTES = 64 << 10;
-
   /** Uses a part of one chunk. */
   @FunctionalInterface
   interface Part {
@@ -452,74 +449,6 @@ final class RegionMemory {
           }
         });
     return pieces;
-  }
-
-  /**
-   * Returns an exposure that contains a position, and makes it if there is none. It covers
-   * allocated memory of one chunk.
-   *
-   * @param limit offset at which a new exposure ends at the latest
-   */
-  Exposure exposeAround(long position, Wanted wanted, long limit) {
-    return exposeWithin(position, wanted, 0, limit);
-  }
-
-  /** As {@link #exposeAround}; a new exposure has no hole, and does not begin before the floor. */
-  Exposure exposeWithin(long position, Wanted wanted, long floor, long limit) {
-    MappedChunk piece = use(MappedChunk.indexOf(position));
-    try {
-      Exposure found = host.exposures().find(piece, position, wanted);
-      if (found != null) {
-        return found;
-      }
-      long max = host.exposures().maxBytes();
-      long from =
-          Math.max(
-              extents.startOfRange(position), MappedChunk.start(MappedChunk.indexOf(position)));
-      long to =
-          Math.min(limit, Math.min(extents.nextGap(position), MappedChunk.endAround(position)));
-      long[] gap = host.exposures().uncovered(piece, Math.max(floor, from), to, position, wanted);
-      // The range without an exposure is divided into parts of at most max bytes. This is the start
-      // of the part that contains the position.
-      long start = gap[0] + (position - gap[0]) / max * max;
-      return host.exposures()
-          .expose(piece, start, Math.min(gap[1], start + max), wanted.access(), slot::isDirect);
-    } finally {
-      piece.release();
-    }
-  }
-
-  /**
-   * Exposes the other large ranges of a chunk too, first those behind. Of a striped file, a chunk
-   * has many, and the host that asks for one will probably need them all.
-   *
-   * @param exposures has one exposure, and gets the others
-   * @param mostBytes how much memory all of them may pin
-   */
-  void exposeNeighbours(List<Exposure> exposures, int most, long mostBytes, Wanted wanted) {
-    Exposure first = exposures.get(0);
-    long start = MappedChunk.start(MappedChunk.indexOf(first.offset()));
-    long left = mostBytes - first.length();
-    left = exposeAll(first.end(), start + MappedChunk.BYTES, exposures, most, left, wanted);
-    long unused = exposeAll(start, first.offset(), exposures, most, left, wanted);
-  }
-
-  /** Returns how much memory may still be pinned; 0 or less: none. */
-  private long exposeAll(
-      long from, long to, List<Exposure> exposures, int most, long mostBytes, Wanted wanted) {
-    long left = mostBytes;
-    long at = extents.nextMember(from);
-    while (at >= 0 && at < to && exposures.size() < most && left > 0) {
-      long stop = Math.min(to, extents.nextGap(at));
-      if (stop - at < NEIGHBOUR_BYTES) {
-        return 0; // a sparse file of another kind
-      }
-      Exposure other = exposeAround(at, wanted, Long.MAX_VALUE);
-      exposures.add(other);
-      left -= other.length();
-      at = extents.nextMember(stop);
-    }
-    return left;
   }
 
   MappedChunk use(int index) {

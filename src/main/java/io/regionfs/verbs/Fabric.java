@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.List;
 
 /** One host's device: it registers memory and connects to the devices of other hosts. */
 public interface Fabric extends AutoCloseable {
@@ -53,6 +54,28 @@ public interface Fabric extends AutoCloseable {
   default RegisteredMemory registerFile(long address, long length, Access access)
       throws IOException {
     return register(address, length, access);
+  }
+
+  /** Whether a file with holes needs {@link #registerGathered}, and not {@link #registerSparse}. */
+  default boolean pinsFiles() {
+    return false;
+  }
+
+  /** As {@link #registerFile}, for a range with holes. No page is touched before a peer uses it. */
+  @MustBeClosed
+  default RegisteredMemory registerSparse(long address, long length, Access access)
+      throws IOException {
+    return registerFile(address, length, access);
+  }
+
+  /** Whole pages of a shared mapping. */
+  record PageRange(long address, long length) {}
+
+  /** Pins several ranges under one key. Peers find them one after the other, without gaps. */
+  @MustBeClosed
+  default RegisteredMemory registerGathered(List<PageRange> ranges, Access access)
+      throws IOException {
+    throw new IOException("the device does not pin memory");
   }
 
   /** Starts to accept connections; port 0 takes a free one. */

@@ -61,13 +61,23 @@ public final class RemoteHost implements AutoCloseable {
    */
   RemoteHost(NodeId id, long capacityBytes, DeviceUnderTest device, @Nullable Regions others)
       throws IOException {
+    this(id, capacityBytes, device, others, 256L << 20);
+  }
+
+  RemoteHost(
+      NodeId id,
+      long capacityBytes,
+      DeviceUnderTest device,
+      @Nullable Regions others,
+      long pinBudgetBytes)
+      throws IOException {
     this.id = id;
     this.others = others;
     this.device = device;
     homeFabric = device.open();
     borrowerFabric = device.open();
     directory = Files.createTempDirectory(Path.of("/dev/shm"), "regionfs-test-");
-    options = new LentMemoryOptions(directory, capacityBytes, 256L << 20);
+    options = new LentMemoryOptions(directory, capacityBytes, pinBudgetBytes);
     start();
   }
 

@@ -160,6 +160,7 @@ class ReadOnlyHostTest {
             HomeCallSender.attach(1, false),
             HomeCallSender.to(1).setDescribe(Ping.getDefaultInstance()),
             HomeCallSender.to(1).setSeek(Seek.getDefaultInstance()),
+            HomeCallSender.to(1).setReturnLoan(1),
             HomeCallSender.to(1).setFindMissing(InodeList.newBuilder().addInodes(2)),
             HomeCallSender.to(1).setReadFiles(ReadFiles.newBuilder().addInodes(1)));
     for (HomeCall.Builder question : questions) {
@@ -167,6 +168,7 @@ class ReadOnlyHostTest {
       untried.remove(question.getCallCase());
     }
     untried.remove(HomeCall.CallCase.EQUAL_BACKUPS); // a question, for a host that replicates
+
     assertThat(untried).containsExactly(HomeCall.CallCase.CALL_NOT_SET);
     assertThat(host.read(host.open(1), 0, 2 * MIB)).isEqualTo(pattern(MIB, 1));
   }

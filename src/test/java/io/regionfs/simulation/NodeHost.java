@@ -29,7 +29,6 @@ import org.jspecify.annotations.Nullable;
 /** Runs a real node from its filesystem down. Its memory is a real directory, which outlives it. */
 @SuppressWarnings("MustBeClosedChecker") // the lifetimes of the process close all
 public final class NodeHost extends Host {
-  private static final long PIN_BUDGET_BYTES = 1L << 30;
 
   /**
    * A process that has joined.
@@ -155,7 +154,13 @@ public final class NodeHost extends Host {
             new Membership.Identity(name, key, address, data, flags.readOnlyHost(), false, site),
             null);
     session.identify(dispatcher, listener);
-    LentMemoryOptions options = new LentMemoryOptions(memory(), memoryBytes, PIN_BUDGET_BYTES);
+    LentMemoryOptions options =
+        new LentMemoryOptions(
+            memory(),
+            memoryBytes,
+            cluster.keys.pinBudgetBytes(),
+            cluster.keys.most(),
+            LentMemoryOptions.DEFAULT_MAX_MAPPINGS);
     NodeCore core =
         new NodeCore(
             session,

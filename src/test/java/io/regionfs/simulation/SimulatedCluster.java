@@ -46,6 +46,7 @@ public final class SimulatedCluster implements AutoCloseable {
   final Scheduler scheduler;
   final Path directory;
   SimulatedFabric.Device device;
+  SimulatedFabric.Keys keys = SimulatedFabric.Keys.AMPLE;
 
   private final LogCapture logs;
 
@@ -98,7 +99,8 @@ public final class SimulatedCluster implements AutoCloseable {
 
   Transports transportsOf(SimulatedProcess process, @Nullable Duration timeout) {
     Fabric fabric =
-        process.lifetimes.add("fabric", new SimulatedFabric(scheduler, network, process, device));
+        process.lifetimes.add(
+            "fabric", new SimulatedFabric(scheduler, network, process, device, keys));
     return new Transports(
         process, process.lifetimes, fabric, network.transportOf(process), timeout);
   }

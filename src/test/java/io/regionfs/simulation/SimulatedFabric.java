@@ -8,6 +8,7 @@ import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
 import io.regionfs.verbs.RegisteredMemory;
 import io.regionfs.verbs.TransferException;
+import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,6 +26,15 @@ final class SimulatedFabric implements Fabric {
    */
   record Device(Atomics atomics, boolean worksAlone) {}
 
+  /**
+   * What a node may register for files.
+   *
+   * @param lockableBytes beyond these the device refuses, whatever the node believes
+   */
+  record Keys(int most, long pinBudgetBytes, long lockableBytes) {
+    static final Keys AMPLE = new Keys(1 << 14, 1L << 30, Long.MAX_VALUE);
+  }
+
   final Scheduler scheduler;
   final Network network;
   final SimulatedProcess process;
@@ -34,7 +44,12 @@ final class SimulatedFabric implements Fabric {
   private final List<SimulatedConnection> connections = new ArrayList<>();
   private int lastKey;
 
-  SimulatedFabric(Scheduler scheduler, Network network, SimulatedProcess process, Device device) {
+  /** Of the memory of files. */
+  private final Keys keys;
+
+  SimulatedFabric(
+      Scheduler scheduler, Network network, SimulatedProcess process, Device device, Keys keys) {
+    this.keys = keys;
     this.scheduler = scheduler;
     this.network = network;
     this.process = process;
@@ -48,6 +63,9 @@ final class SimulatedFabric implements Fabric {
     private final long address;
     private final long length;
     private final Access access;
+
+    /** Empty for memory that is no file's. */
+    private List<PageRange> pinned = List.of();
 
     Registration(long address, long length, Access access) {
       this.address = address;
@@ -98,7 +116,52 @@ final class SimulatedFabric implements Fabric {
       return 0;
     }
     long offset = remoteAddress - memory.remoteAddress();
+    if (memory.pinned.size() > 1) {
+      return resolveGathered(memory.pinned, offset, length);
+    }
     return offset < 0 || offset + length > memory.length ? 0 : memory.address + offset;
+  }
+
+  private static long resolveGathered(List<PageRange> ranges, long offset, int length) {
+    long left = offset;
+    for (PageRange range : ranges) {
+      if (left >= 0 && left + length <= range.length()) {
+        return range.address() + left;
+      }
+      left -= range.length();
+    }
+    return 0;
+  }
+
+  @Override
+  public boolean pinsFiles() {
+    return device.worksAlone;
+  }
+
+  @Override
+  public RegisteredMemory registerFile(long address, long length, Access access)
+      throws IOException {
+    return registerGathered(List.of(new PageRange(address, length)), access);
+  }
+
+  @Override
+  public RegisteredMemory registerGathered(List<PageRange> ranges, Access access)
+      throws IOException {
+    long bytes = ranges.stream().mapToLong(PageRange::length).sum();
+    if (keys.lockableBytes != Long.MAX_VALUE && lockedBytes() + bytes > keys.lockableBytes) {
+      throw new IOException("too much memory is locked");
+    }
+    Registration memory = new Registration(ranges.get(0).address(), bytes, access);
+    memory.pinned = ranges;
+    registrations.put(memory.key, memory);
+    return memory;
+  }
+
+  private long lockedBytes() {
+    return registrations.values().stream()
+        .filter(one -> !one.pinned.isEmpty())
+        .mapToLong(Registration::length)
+        .sum();
   }
 
   void checkLocal(long address, int key, int length) {

@@ -41,7 +41,11 @@ final class Simulation {
     calls = new Calls(cluster, faults);
     programs = new Programs(cluster, features, faults, calls);
     cluster.consensus.afterEachCommit(this::expectRefusedJournals);
-    scheduler.story.tell("", features + ", " + cluster.device);
+    if (!features.fileLoads().isEmpty() && scheduler.oneIn(6)) {
+      cluster.keys =
+          new SimulatedFabric.Keys(scheduler.oneOf(List.of(4, 32)), 256 << 10, Long.MAX_VALUE);
+    }
+    scheduler.story.tell("", features + ", " + cluster.device + ", " + cluster.keys);
     for (int i = 0; i < features.nodes(); i++) {
       List<String> options = scheduler.oneIn(5) ? List.of("dirsync") : List.of();
       cluster.newHost(features.memoryBytes(), options).onStart(programs::startOn);

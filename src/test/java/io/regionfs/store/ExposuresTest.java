@@ -4,6 +4,7 @@ import static io.regionfs.store.LentMemoryFixture.pattern;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.regionfs.data.BackingFile;
 import io.regionfs.data.Region;
 import io.regionfs.dataserver.HomeCallSender;
 import io.regionfs.dataserver.HomeHandler;
@@ -13,9 +14,14 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.Exposure;
 import io.regionfs.proto.Exposures;
+import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Ping;
+import io.regionfs.rpc.RpcTransport;
 import io.regionfs.verbs.Access;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -118,6 +124,56 @@ class ExposuresTest {
   }
 
   @Test
+  void aSharedKeyEndsOnlyWithMemoryThatItsHoldersKnow() throws Exception {
+    Region region = threeStripes();
+    Exposure key = client.expose(1, 0, 1, false).getExposures(0);
+    host.write(region, 8 * MIB, pattern(MIB, 1));
+    region.truncate(6 * MIB);
+    region.allocate(FallocateMode.PUNCH_HOLE, MIB, MIB);
+    assertThat(isValid(key)).isTrue();
+    region.truncate(4 * MIB);
+    assertThat(isValid(key)).isFalse();
+  }
+
+  @Test
+  void noKeyOfAReadOnlyHostSpansAHole() {
+    var unused = threeStripes();
+    KeyRequest ask = new KeyRequest(0, 1, Wanted.READ_AS_READ_ONLY_HOST);
+    assertThat(host.memory.find(new InodeId(1)).expose(ask).exposures())
+        .hasSize(3)
+        .allSatisfy(
+            range ->
+                assertThat(host.fabric.find(range.remoteKey()))
+                    .isEqualTo(
+                        new FakeFabric.Registered(
+                            range.remoteAddress(), MIB, Access.READ_ONLY_HOSTS)));
+  }
+
+  private Region threeStripes() {
+    Region region = host.open(1);
+    for (long at = 0; at < 6 * MIB; at += 2 * MIB) {
+      host.write(region, at, pattern(MIB, 1));
+    }
+    return region;
+  }
+
+  @Test
+  void whatTheKernelHasWrittenIsExposedAsAWhole() throws Exception {
+    try (BackingFile file = Objects.requireNonNull(host.open(1).passThrough())) {
+      Files.write(Path.of("/proc/self/fd/" + file.descriptor()), pattern(MIB, 1));
+      assertThat(client.exposeOne(1, MIB / 2, 1, false).getLength()).isEqualTo(MIB);
+    }
+  }
+
+  @Test
+  void aNeededPartOutsideOfTheRangeIsRefused() throws Exception {
+    host.write(host.open(1), 0, pattern(MIB, 1));
+    HomeCall.Builder call = HomeCallSender.exposing(1, 0, 4096, false);
+    call.getExposeBuilder().setNeededOffset(4096).setNeededLength(1);
+    client.refuses(Errno.EINVAL, call);
+  }
+
+  @Test
   void growthKeepsTheOldKeys() throws Exception {
     client.ask(HomeCallSender.attach(1, true));
     Exposure first = client.exposeOne(1, 0, MIB, true);
@@ -141,14 +197,16 @@ class ExposuresTest {
   @Test
   void oneAnswerHasSoManyExposuresAndSaysHowFarItReaches() throws Exception {
     Region region = host.open(1);
-    for (int i = 0; i < 100; i++) {
+    for (int i = 0; i < 600; i++) {
       host.write(region, i * 8192L, new byte[] {1});
     }
-    Exposures first = client.expose(1, 0, MIB, false);
+    Exposures first = client.expose(1, 0, 8 * MIB, false);
     assertThat(first.getExposuresCount()).isEqualTo(LentRegion.MAX_EXPOSURES);
-    assertThat(first.getCoveredTo()).isEqualTo(64 * 8192L);
+    assertThat(first.getCoveredTo()).isEqualTo(512 * 8192L);
     Exposures rest = client.expose(1, first.getCoveredTo(), MIB, false);
-    assertThat(rest.getExposuresCount()).isEqualTo(36);
+    assertThat(rest.getExposuresCount()).isEqualTo(88);
+    assertThat(first.getSerializedSize()).isLessThan(RpcTransport.MAX_MESSAGE_BYTES);
+    assertThat(host.memory.status().exposures()).isOne();
   }
 
   @Test

@@ -71,7 +71,8 @@ class LentMemoryRaceTest {
                 Wanted.of(
                     random.nextBoolean(),
                     random.nextInt(4) == 0 ? Access.REMOTE_READ : Access.REMOTE_WRITE);
-            LentRegion.Exposed exposed = lent.expose(offset, 100_000, wanted);
+            LentRegion.Exposed exposed =
+                lent.expose(new KeyRequest(offset, offset + 100_000, wanted, 0, 0, 0));
             assertThat(exposed.coveredTo()).isGreaterThan(offset);
           };
       List<Step> steps =

@@ -20,6 +20,11 @@ record PinBudget(long bytes, int registrations) {
 
   private static final int PAGE_BYTES = 4096;
 
+  /**
+   * Readers, writers and read-only hosts have keys of their own, and replaced keys stay a while.
+   */
+  private static final int KEYS_PER_BYTE = 4;
+
   static PinBudget of(long lentBytes, @Nullable DeviceLimits device, Pinning pinning)
       throws IOException {
     return of(lentBytes, device, pinning, MemoryLock.ofThisProcess());
@@ -30,7 +35,8 @@ record PinBudget(long bytes, int registrations) {
    */
   static PinBudget of(
       long lentBytes, @Nullable DeviceLimits device, Pinning pinning, MemoryLock lock) {
-    long wanted = Math.max(lentBytes, LEAST_BYTES);
+    long wanted =
+        Math.max(KEYS_PER_BYTE * Math.min(lentBytes, Long.MAX_VALUE / KEYS_PER_BYTE), LEAST_BYTES);
     if (device == null) {
       return new PinBudget(wanted, LentMemoryOptions.DEFAULT_MAX_EXPOSURES);
     }

@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -226,9 +227,32 @@ public final class DisniFabric implements Fabric {
     requireOpen();
     Registration registration =
         with.register(address, length, access, ofFile, memory.size(), registeredBytes.get());
-    DisniMemory made = new DisniMemory(this, registration, address, length, access);
+    return counted(new DisniMemory(this, registration, address, length, access));
+  }
+
+  @Override
+  public boolean pinsFiles() {
+    return pins(false);
+  }
+
+  /** One at a time, because each takes many of the process's mappings for a moment. */
+  @Override
+  @MustBeClosed
+  public synchronized RegisteredMemory registerGathered(List<PageRange> ranges, Access access)
+      throws IOException {
+    requireOpen();
+    if (!pinsFiles()) {
+      return Fabric.super.registerGathered(ranges, access);
+    }
+    SecondMapping mapping = SecondMapping.gathering(ranges);
+    Registration registration = registrar(access).registerGathered(mapping, access);
+    return counted(
+        new DisniMemory(this, registration, mapping.address(), mapping.mappedBytes(), access));
+  }
+
+  private DisniMemory counted(DisniMemory made) {
     memory.add(made);
-    registeredBytes.addAndGet(length);
+    registeredBytes.addAndGet(made.length());
     return made;
   }
 

@@ -122,6 +122,24 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
     }
   }
 
+  /** As {@link Fabric#registerGathered}. The registration closes the mapping, also if it fails. */
+  Registration registerGathered(SecondMapping mapping, Access access) throws IOException {
+    long address = mapping.address();
+    int length = Math.toIntExact(mapping.mappedBytes());
+    int flags = flags(access) & ~IbvMr.IBV_ACCESS_ON_DEMAND;
+    try {
+      IbvMr region =
+          takesAddresses
+              ? regionAt(DeviceAddresses.OF_DEVICES.take(address, length), address, length, flags)
+              : region(address, length, flags);
+      mapping.vacate();
+      return new Registration(region, mapping);
+    } catch (IOException e) {
+      mapping.close();
+      throw e;
+    }
+  }
+
   private IbvMr region(long address, int length, int flags) throws IOException {
     return domain.regMr(address, length, flags).execute().free().getMr();
   }

@@ -2,6 +2,9 @@ package io.regionfs.verbs.disni;
 
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
+import io.regionfs.verbs.Fabric;
+import java.io.IOException;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,6 +57,40 @@ record SecondMapping(long address, long start, long mappedBytes) implements Auto
       }
     }
     return null;
+  }
+
+  /**
+   * Maps ranges one after the other. Each counts against vm.max_map_count until {@link #vacate}.
+   */
+  static SecondMapping gathering(List<Fabric.PageRange> ranges) throws IOException {
+    long bytes = ranges.stream().mapToLong(Fabric.PageRange::length).sum();
+    SecondMapping mapping = of(ranges.get(0).address(), bytes);
+    if (mapping == null) {
+      throw new IOException("no address range is free for a second mapping");
+    }
+    long at = mapping.start;
+    for (Fabric.PageRange range : ranges) {
+      if (C.syscall(SYS_MREMAP, range.address(), 0, range.length(), MREMAP_MAYMOVE_FIXED, at, 0)
+          != at) {
+        int errno = LibC.errno();
+        mapping.close();
+        throw new IOException("mremap failed with errno " + errno + ": raise vm.max_map_count");
+      }
+      at += range.length();
+    }
+    return mapping;
+  }
+
+  /** Keeps only the addresses. A device that has pinned the pages needs no mapping of them. */
+  void vacate() {
+    long unused =
+        C.mmap(
+            start,
+            mappedBytes,
+            0,
+            LibC.MAP_PRIVATE | LibC.MAP_ANONYMOUS | LibC.MAP_NORESERVE | LibC.MAP_FIXED,
+            -1,
+            0);
   }
 
   /** Reserves an address range. Returns false if it is in use. */

@@ -22,7 +22,7 @@ class PinBudgetTest {
   @Test
   void theSoftwareDeviceLocksNothing() {
     assertThat(PinBudget.of(1024 * MIB, null, Pinning.ON_DEMAND, SMALL))
-        .isEqualTo(new PinBudget(1024 * MIB, LentMemoryOptions.DEFAULT_MAX_EXPOSURES));
+        .isEqualTo(new PinBudget(4096 * MIB, LentMemoryOptions.DEFAULT_MAX_EXPOSURES));
   }
 
   @Test
@@ -31,18 +31,18 @@ class PinBudgetTest {
     assertThat(PinBudget.of(1024 * MIB, device, Pinning.ON_DEMAND, SMALL).bytes())
         .isEqualTo(16 * MIB);
     assertThat(PinBudget.of(1024 * MIB, device, Pinning.ON_DEMAND, NONE).bytes())
-        .isEqualTo(1024 * MIB);
+        .isEqualTo(4096 * MIB);
     assertThat(PinBudget.of(MIB, device, Pinning.ON_DEMAND, NONE).bytes()).isEqualTo(64 * MIB);
     MemoryLock privileged = new MemoryLock(64 << 10, true);
     assertThat(PinBudget.of(1024 * MIB, device, Pinning.ON_DEMAND, privileged).bytes())
-        .isEqualTo(1024 * MIB);
+        .isEqualTo(4096 * MIB);
   }
 
   @Test
   void whatIsPagedOnDemandIsNotLocked() {
     DeviceLimits device = device(1_000_000, true);
     assertThat(PinBudget.of(1024 * MIB, device, Pinning.ON_DEMAND, SMALL).bytes())
-        .isEqualTo(1024 * MIB);
+        .isEqualTo(4096 * MIB);
     assertThat(PinBudget.of(1024 * MIB, device, Pinning.ALWAYS, SMALL).bytes()).isEqualTo(16 * MIB);
   }
 
