@@ -98,7 +98,7 @@ public final class RpcDispatcher implements RpcHandler {
       case ACTIVITY -> pass(activity, request, responder);
       case ORIGIN -> pass(origins, request, responder);
       case RECALL -> recall(request, responder);
-      case QUERY, OPERATION, MEMBERSHIP, ADMINISTRATION -> {
+      case QUERY, OPERATION, LOCKS, MEMBERSHIP, ADMINISTRATION -> {
         if (keepsMetadata) {
           pass(metadata, request, responder);
         } else {

@@ -3,6 +3,7 @@ package io.regionfs.daemon;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.LockRanges;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.LockKind;
@@ -77,19 +78,24 @@ final class InheritedOpens {
             .map(HandleRecords.File::inode)
             .collect(Collectors.toSet());
     Set<Long> open = handles.stream().map(HandleRecords.File::handle).collect(Collectors.toSet());
+    Set<LockRecords.Owner> lost = new HashSet<>();
+    records.locks().inherited().stream()
+        .filter(LockRecords.Lock::lost)
+        .forEach(lock -> lost.add(lock.owner()));
     Map<InodeId, Set<FileLock>> locks =
         records.locks().inherited().stream()
-            .filter(lock -> open.contains(lock.handle()))
+            .filter(lock -> open.contains(lock.handle()) && !lost.contains(lock.owner()))
             .collect(
                 Collectors.groupingBy(
                     lock -> lock.owner().inode(),
                     Collectors.mapping(
                         lock ->
-                            message(lock, membership.node()).toBuilder().setPid(lock.pid()).build(),
+                            message(lock.owner(), lock.range(), membership.node())
+                                .setPid(lock.pid())
+                                .build(),
                         Collectors.toSet())));
     Map<Long, List<FileLock>> waits =
         waits(membership.node()).stream().collect(Collectors.groupingBy(FileLock::getInode));
-    Set<LockRecords.Owner> lost = new HashSet<>();
     Resumption.Builder kept = Resumption.newBuilder().setFirst(1);
     for (InodeId file :
         files().stream().sorted(Comparator.comparingLong(InodeId::value)).toList()) {
@@ -108,24 +114,23 @@ final class InheritedOpens {
   }
 
   /** The requests for locks that the kernel sends again. */
-  List<FileLock> waits(NodeId node) {
+  private List<FileLock> waits(NodeId node) {
     return records.locks().inheritedWaits().stream()
-        .map(wait -> message(wait, node))
+        .map(wait -> message(wait.owner(), wait.range(), node).setPlace(wait.place()).build())
         .distinct()
         .toList();
   }
 
-  private static FileLock message(LockRecords.Lock lock, NodeId node) {
+  private static FileLock.Builder message(
+      LockRecords.Owner owner, LockRanges.Range range, NodeId node) {
     return FileLock.newBuilder()
-        .setInode(lock.owner().inode().value())
+        .setInode(owner.inode().value())
         .setNode(node.value())
-        .setOwner(lock.owner().number())
-        .setFlock(lock.owner().flock())
-        .setKind(
-            lock.range().exclusive() ? LockKind.LOCK_KIND_EXCLUSIVE : LockKind.LOCK_KIND_SHARED)
-        .setFirst(lock.range().first())
-        .setLast(lock.range().last())
-        .build();
+        .setOwner(owner.number())
+        .setFlock(owner.flock())
+        .setKind(range.exclusive() ? LockKind.LOCK_KIND_EXCLUSIVE : LockKind.LOCK_KIND_SHARED)
+        .setFirst(range.first())
+        .setLast(range.last());
   }
 
   private static void send(Membership membership, Resumption kept, Set<LockRecords.Owner> lost) {

@@ -11,13 +11,13 @@ import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fuse.FuseMount;
 import io.regionfs.fuse.MountHandover;
 import io.regionfs.fuse.UnansweredRequests;
+import io.regionfs.meta.Lock;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.ThisProcess;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Resumption;
 import io.regionfs.restart.LockRecords;
 import io.regionfs.restart.MountRecords;
@@ -71,7 +71,6 @@ final class Succession {
   private long silentSince;
 
   private Set<LockRecords.Owner> lostLocks = Set.of();
-  private List<FileLock> lockWaits = List.of();
 
   Succession(NodeOptions options, boolean planned, RunningMounts running) throws IOException {
     this.options = options;
@@ -218,7 +217,6 @@ final class Succession {
     InheritedOpens opens = new InheritedOpens(records());
     opens.resolveCommands(metadata);
     metadata.inheritOpens(opens.files());
-    lockWaits = opens.waits(membership.node());
     lostLocks = opens.reconcile(membership);
     if (!lostLocks.isEmpty()) {
       LOG.warn(
@@ -231,6 +229,7 @@ final class Succession {
   FuseMount takeOver(RegionFileSystem fileSystem, MetadataClient metadata, NodeRestarts restarts)
       throws IOException, InterruptedException {
     MountRecords inherited = records();
+    List<LockRecords.Lock> locks = inherited.locks().inherited();
     FuseMount mount =
         FuseMount.takeOver(
             options.mountPoint(),
@@ -255,6 +254,7 @@ final class Succession {
 
               @Override
               public void reopened(MountHandover handover) throws IOException {
+                locks.forEach(lock -> endUnlessResumed(lock.owner(), metadata));
                 TwinFile.readInherited(directory, fileSystem::resumeTwin);
                 TwinFile.dropInherited(directory);
                 restarts.inherited(handover);
@@ -272,10 +272,18 @@ final class Succession {
           inherited.requests().dropInherited();
 
           // The kernel does not send the request of a program that was killed meanwhile.
-          metadata.giveUpKeptPlaces(lockWaits);
+          metadata.giveUpKeptPlaces();
           inherited.locks().dropInheritedWaits();
         });
     return mount;
+  }
+
+  /** No close would end the locks of a file that could not be opened again. */
+  private void endUnlessResumed(LockRecords.Owner owner, MetadataClient metadata) {
+    if (!records().locks().holdsAny(owner)) {
+      metadata.unlock(
+          owner.inode(), new Lock(owner.number(), owner.flock(), false, 0, Long.MAX_VALUE, 0));
+    }
   }
 
   /** A new file without a name would end before its request has opened it again. */

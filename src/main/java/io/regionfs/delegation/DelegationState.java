@@ -18,7 +18,6 @@ import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.DelegatedPart;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Forwarded;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
@@ -392,10 +391,6 @@ final class DelegationState {
       progress.done(command.getNewInode());
     } else {
       progress.untraceable();
-    }
-    List<FileLock> granted = names.granted();
-    if (!granted.isEmpty()) {
-      client.granted(granted);
     }
     Place place = durability.onApplied(names, operation, reply, footprint, trees);
     boolean optional = place == Place.THIS_HOST;

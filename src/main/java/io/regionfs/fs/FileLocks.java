@@ -11,8 +11,11 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.LockRanges;
 import io.regionfs.restart.LockRecords;
 import io.regionfs.threads.Environment;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +28,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class FileLocks {
   private final Environment environment;
-  private final OpenInode open;
   private final InodeId inode;
   private final Metadata metadata;
   private final Regions regions;
@@ -54,7 +56,7 @@ final class FileLocks {
 
   FileLocks(
       Environment environment,
-      OpenInode open,
+      InodeId inode,
       Metadata metadata,
       Regions regions,
       HeldLocks table,
@@ -62,8 +64,7 @@ final class FileLocks {
       NodeLease nodeLease) {
     this.nodeLease = nodeLease;
     this.environment = environment;
-    this.open = open;
-    this.inode = open.id();
+    this.inode = inode;
     this.metadata = metadata;
     this.regions = regions;
     this.table = table;
@@ -81,26 +82,54 @@ final class FileLocks {
     if (!table.taken(holder, lock, this, nodeLease.lost().getAsLong()) || lost) {
       table.lost(holder);
     }
-    recordTaken(lock);
+    recordTaken(holder, lock);
   }
 
-  private void recordTaken(LockRequest lock) {
+  private void recordTaken(Holder holder, LockRequest lock) {
     LockRecords known = records;
     if (known != null) {
-      LockRanges.Range range =
-          new LockRanges.Range(
-              lock.first(), lock.last(), lock.kind() == LockRequest.Kind.EXCLUSIVE);
-      known.taken(
-          new LockRecords.Lock(
-              handle, new LockRecords.Owner(inode, lock.owner(), lock.flock()), range, lock.pid()));
+      synchronized (table) { // so that no loss comes in between
+        known.taken(
+            new LockRecords.Lock(
+                handle, recorded(holder), range(lock), lock.pid(), table.isLost(holder)));
+      }
     }
+  }
+
+  /** The next process must not claim these locks. */
+  void recordLost(Holder holder) {
+    LockRecords known = records;
+    if (known != null) {
+      known.lost(recorded(holder));
+    }
+  }
+
+  /** Returns what removes the record. */
+  private Runnable recordWaiting(Holder holder, LockRequest request, long place) {
+    LockRecords known = records;
+    return known == null
+        ? () -> {}
+        : known.waiting(new LockRecords.Wait(recorded(holder), range(request), place));
+  }
+
+  private static LockRecords.Owner recorded(Holder holder) {
+    return new LockRecords.Owner(holder.inode(), holder.owner(), holder.flock());
+  }
+
+  private static LockRanges.Range range(LockRequest lock) {
+    return new LockRanges.Range(
+        lock.first(), lock.last(), lock.kind() == LockRequest.Kind.EXCLUSIVE);
   }
 
   private void recordReleasing(Holder holder, long first, long last) {
     LockRecords known = records;
     if (known != null) {
-      known.releasing(new LockRecords.Owner(inode, holder.owner(), holder.flock()), first, last);
+      known.releasing(recorded(holder), first, last);
     }
+  }
+
+  boolean areGrantedHere() {
+    return metadata.grantsLocks(inode);
   }
 
   boolean holdsAny() {
@@ -211,43 +240,39 @@ final class FileLocks {
         && table.meets(holder, request.first(), request.last())) {
       regions.awaitFences();
     }
-    take(holder, request, wait);
-    if (mapped) {
-      refreshTaken();
+    Deque<Runnable> waitRecords = new ArrayDeque<>(1);
+    try {
+      take(
+          holder,
+          request,
+          wait,
+          place -> {
+            if (wait) {
+              waitRecords.add(recordWaiting(holder, request, place));
+            }
+            if (waitRecords.size() > 1) {
+              waitRecords.remove().run();
+            }
+          });
+      if (mapped) {
+        refreshTaken();
+      }
+      // Only now, because the next process would not refresh the pages for it.
+      recordTaken(holder, request);
+    } finally {
+      waitRecords.forEach(Runnable::run);
     }
-    recordTaken(request); // only now, because the next process would not refresh the pages for it
   }
 
   /**
-   * Has the service grant a lock. The loss of the node's lease ends its opens and locks there. So a
-   * request that meets such a loss is held until the node has joined again and the file is open
-   * again, and is then repeated.
+   * A request that meets the loss of the node's lease is repeated when the node has joined again.
    */
-  private void take(Holder holder, LockRequest request, boolean wait) {
-    boolean closedAtService = false;
-    while (true) {
-      long lostLeases = nodeLease.awaitJoin(environment);
-      if (closedAtService) {
-        open.reopen();
-        open.requireUsable();
-      }
-      try {
-        if (!metadata.lockHere(inode, message(request), wait)) {
-          open.register();
-          metadata.lock(
-              inode, message(request), wait, table.meets(holder, request.first(), request.last()));
-        }
-        if (isKept(lostLeases) && table.taken(holder, request, this, lostLeases)) {
-          return;
-        }
-        closedAtService = false;
-      } catch (FsException e) {
-        if (e.errno() != Errno.ESTALE || (closedAtService && isKept(lostLeases))) {
-          throw e;
-        }
-        closedAtService = true;
-      }
-    }
+  private void take(Holder holder, LockRequest request, boolean wait, LongConsumer onQueued) {
+    long lostLeases;
+    do {
+      lostLeases = nodeLease.awaitJoin(environment);
+      metadata.lock(inode, message(request), wait, onQueued);
+    } while (!isKept(lostLeases) || !table.taken(holder, request, this, lostLeases));
   }
 
   /** Whether the node has lost no further lease after so many. */
@@ -267,7 +292,6 @@ final class FileLocks {
     }
   }
 
-  /** A lost lock is released too: the journal may have brought it to the service after the loss. */
   private void unlock(Holder holder, LockRequest request, boolean mapped) {
     if (!table.meets(holder, request.first(), request.last())) {
       return;
@@ -275,10 +299,14 @@ final class FileLocks {
     if (mapped) {
       pages.refresh(inode, mayLeaveStores(holder));
     }
+    release(holder, request.first(), request.last());
+  }
+
+  private void release(Holder holder, long first, long last) {
     regions.awaitFences();
-    recordReleasing(holder, request.first(), request.last());
-    metadata.unlock(inode, message(request));
-    table.released(holder, request.first(), request.last());
+    recordReleasing(holder, first, last);
+    metadata.unlock(inode, new Lock(holder.owner(), holder.flock(), false, first, last, 0));
+    table.released(holder, first, last);
   }
 
   /**
@@ -322,7 +350,12 @@ final class FileLocks {
 
   /** The last close: the locks of flock(2) and of this open file description (OFD locks) end. */
   void close() {
-    table.holders(this).forEach(this::end);
+    try {
+      table.holders(this).forEach(this::end);
+    } catch (RuntimeException e) { // nothing else would end them
+      table.holders(this).forEach(holder -> release(holder, 0, Long.MAX_VALUE));
+      throw e;
+    }
   }
 
   /**
@@ -334,10 +367,7 @@ final class FileLocks {
       if (mayLeaveStores(holder)) {
         pages.refresh(inode, true);
       }
-      regions.awaitFences();
-      recordReleasing(holder, 0, Long.MAX_VALUE);
-      metadata.endLocks(inode, holder.owner(), holder.flock());
-      table.released(holder, 0, Long.MAX_VALUE);
+      release(holder, 0, Long.MAX_VALUE);
     }
   }
 }

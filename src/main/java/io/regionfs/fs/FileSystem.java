@@ -12,6 +12,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * A filesystem addressed by inode numbers, as in the kernel's requests. The kernel checks
@@ -157,6 +158,9 @@ public interface FileSystem {
   default boolean hasLocks() {
     return false;
   }
+
+  /** The task runs before another host is refused because of this one's locks in a file. */
+  default void beforeLockRefusals(Consumer<InodeId> task) {}
 
   /**
    * Whether this filesystem removes set-id bits and capabilities when a file is written or changed,

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>When the node loses its lease, the metadata service drops these locks. The files concerned are
  * then marked as lost, until the owner of the locks has released all of them. Safe for use by many
- * threads. No other lock is taken under the monitor.
+ * threads. Only the monitors of the records are taken under this one.
  */
 final class HeldLocks {
   /** By inode. No value is empty. */
@@ -146,10 +146,12 @@ final class HeldLocks {
   synchronized void lost(long lostLeases) {
     knownLostLeases = lostLeases;
     for (Map<Holder, Held> inode : held.values()) {
-      for (Held own : inode.values()) {
-        own.lost |= own.lostLeases != lostLeases;
-        own.files.forEach(this::judge);
-      }
+      inode.forEach(
+          (holder, own) -> {
+            if (own.lostLeases != lostLeases) {
+              lost(holder);
+            }
+          });
     }
   }
 
@@ -158,6 +160,7 @@ final class HeldLocks {
     Held own = find(holder);
     if (own != null) {
       own.lost = true;
+      own.files.forEach(file -> file.recordLost(holder));
       own.files.forEach(this::judge);
     }
   }

@@ -130,6 +130,11 @@ public interface OpenFile extends AutoCloseable {
     throw new FsException(Errno.ENOSYS, "no locks");
   }
 
+  /** Whether a {@link #lock} that does not wait will probably need no call. */
+  default boolean grantsLocks() {
+    return true;
+  }
+
   /**
    * Makes a change of the file that does not go through this object, such as ftruncate(2). As a
    * write, it fails with EIO if others may have got a lock that was taken through this object.

@@ -249,6 +249,11 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
+  public boolean grantsLocks() {
+    return locks.areGrantedHere();
+  }
+
+  @Override
   public void recordLocks(LockRecords records, long handle) {
     locks.recordIn(records, handle);
   }

@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -124,6 +125,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.placement = new Placement(metadata, homes);
     this.prefetched = new PrefetchBuffer(environment);
     this.smallFiles = new SmallFiles(environment, metadata, regions, self, prefetched);
+    metadata.onLocksLost(() -> locks.lost(lease.lost().getAsLong()));
     metadata.onForget(new Forgetting());
     metadata.onDoubtfulOpens(inodes::doubt);
   }
@@ -357,7 +359,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
     FileLocks fileLocks =
         new FileLocks(
-            environment, hold.inode(), metadata, regions, locks, this::refreshAtLock, lease);
+            environment, hold.inode().id(), metadata, regions, locks, this::refreshAtLock, lease);
     return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, smallFiles, caller.pid());
   }
 
@@ -561,6 +563,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       programs.put(home, program);
     }
     return program;
+  }
+
+  @Override
+  public void beforeLockRefusals(Consumer<InodeId> task) {
+    metadata.beforeLockRefusals(task);
   }
 
   @Override

@@ -99,6 +99,12 @@ final class ClosingFiles {
     return answer;
   }
 
+  /** For a request of another host: waits for the releases that may follow earlier closes. */
+  void awaitReleases(InodeId inode) {
+    long latest = System.nanoTime() + grace.toNanos();
+    byInode.getOrDefault(inode, Map.of()).values().forEach(other -> awaitRelease(other, latest));
+  }
+
   /**
    * @param latest no release that begins later can belong to a close from before the request
    */

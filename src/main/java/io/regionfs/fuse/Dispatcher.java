@@ -81,7 +81,7 @@ final class Dispatcher implements AutoCloseable {
     this.newFiles = new CreateHandlers(fileSystem, caches, files);
     this.directories = new DirectoryHandlers(fileSystem, caches, listers, records.handles());
     this.xattrs = new XattrHandlers(fileSystem, caches);
-    this.locks = new LockHandlers(files, interrupts, records.locks());
+    this.locks = new LockHandlers(files, interrupts, fileSystem);
     this.interrupts = interrupts;
     this.resent =
         new ResentRequests(

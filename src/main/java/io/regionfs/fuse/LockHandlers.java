@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.LockRequest.Kind;
 import io.regionfs.fs.OpenFile;
@@ -13,8 +14,6 @@ import io.regionfs.fuse.transport.Interrupts;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.LockRanges;
-import io.regionfs.restart.LockRecords;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.Optional;
@@ -38,7 +37,6 @@ final class LockHandlers {
 
   private final FileHandlers files;
   private final Interrupts interrupts;
-  private final LockRecords records;
   private final ClosingFiles closing = new ClosingFiles(ClosingFiles.GRACE);
   private final AtomicLong started = new AtomicLong();
   private final ThreadPoolExecutor waiters =
@@ -51,8 +49,8 @@ final class LockHandlers {
           this::newThread);
 
   /** The caller closes {@code files}. */
-  LockHandlers(FileHandlers files, Interrupts interrupts, LockRecords records) {
-    this.records = records;
+  LockHandlers(FileHandlers files, Interrupts interrupts, FileSystem fileSystem) {
+    fileSystem.beforeLockRefusals(closing::awaitReleases);
     this.files = files;
     this.interrupts = interrupts;
   }
@@ -121,11 +119,12 @@ final class LockHandlers {
     OpenFile file = files.toLock(in);
     LockRequest wanted = request(in);
     // A resent request may have a place in the queue, which only a request that waits takes over.
-    boolean mayHavePlace = in.isResent() && wanted.kind() != Kind.UNLOCK;
-    if (!mayHavePlace && tryLock(file, wanted)) {
+    // An attempt that needs a call would cost a second one if it failed.
+    boolean tries = wanted.kind() == Kind.UNLOCK || (!in.isResent() && file.grantsLocks());
+    if (tries && tryLock(file, wanted)) {
       out.send();
     } else {
-      startWait(file, wanted, records.waiting(recordOf(in, wanted)), out);
+      startWait(file, wanted, out);
     }
   }
 
@@ -141,23 +140,14 @@ final class LockHandlers {
     }
   }
 
-  private static LockRecords.Lock recordOf(Request in, LockRequest wanted) {
-    return new LockRecords.Lock(
-        in.int64(Handle.HANDLE),
-        new LockRecords.Owner(in.node(), wanted.owner(), wanted.flock()),
-        new LockRanges.Range(wanted.first(), wanted.last(), wanted.kind() == Kind.EXCLUSIVE),
-        wanted.pid());
-  }
-
-  private void startWait(OpenFile file, LockRequest wanted, Runnable ended, Reply out) {
+  private void startWait(OpenFile file, LockRequest wanted, Reply out) {
     Reply reply = out.handOver();
-    LockWait wait = new LockWait(interrupts, file, wanted, ended, reply);
+    LockWait wait = new LockWait(interrupts, file, wanted, reply);
     interrupts.add(wait);
     try {
       waiters.execute(wait);
     } catch (RejectedExecutionException | OutOfMemoryError e) {
       interrupts.remove(wait);
-      ended.run();
       boolean unused = reply.error(Errno.ENOLCK);
       reply.close();
     }

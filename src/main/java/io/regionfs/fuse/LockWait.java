@@ -22,7 +22,6 @@ final class LockWait implements InterruptibleWait, Runnable {
   private final Interrupts interrupts;
   private final OpenFile file;
   private final LockRequest request;
-  private final Runnable ended;
   private final Reply reply;
 
   @GuardedBy("this")
@@ -34,11 +33,9 @@ final class LockWait implements InterruptibleWait, Runnable {
 
   /**
    * @param file the kernel keeps it open until the reply
-   * @param ended is run before the reply
    * @param reply this object closes it
    */
-  LockWait(Interrupts interrupts, OpenFile file, LockRequest request, Runnable ended, Reply reply) {
-    this.ended = ended;
+  LockWait(Interrupts interrupts, OpenFile file, LockRequest request, Reply reply) {
     this.interrupts = interrupts;
     this.file = file;
     this.request = request;
@@ -64,7 +61,6 @@ final class LockWait implements InterruptibleWait, Runnable {
       begin();
       Errno refusal = refusal();
       Errno interruption = end();
-      ended.run();
       if (refusal == Errno.EINTR && interruption != null) {
         refusal = interruption;
       }

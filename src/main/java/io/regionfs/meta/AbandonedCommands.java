@@ -1,7 +1,6 @@
 package io.regionfs.meta;
 
 import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -12,16 +11,15 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds out what has become of opens, locks and changes whose callers have stopped waiting. Until
- * then, the service may still carry one out, even after the command that was to undo it, and
- * without a recall of what it changes. Safe for use by many threads.
+ * Finds out what has become of opens and changes whose callers have stopped waiting. Until then,
+ * the service may still carry one out, even after the command that was to undo it, and without a
+ * recall of what it changes. Safe for use by many threads.
  */
 final class AbandonedCommands implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(AbandonedCommands.class);
@@ -51,7 +49,7 @@ final class AbandonedCommands implements AutoCloseable {
    */
   CompletableFuture<Void> add(Request.Builder request, Supplier<@Nullable Reply> outcome) {
     Operation command = request.getOperation();
-    if (!opens(command) && lockedBy(command) == 0 && request.getForgottenCount() == 0) {
+    if (!opens(command) && request.getForgottenCount() == 0) {
       return CompletableFuture.completedFuture(null);
     }
     Inquiry one = new Inquiry(command, outcome, new CompletableFuture<>());
@@ -76,31 +74,14 @@ final class AbandonedCommands implements AutoCloseable {
     }
   }
 
-  /** Completes when none of the present commands can change the locks of the file any more. */
-  CompletableFuture<Void> locksDecided(InodeId file) {
-    return decided(one -> lockedBy(one.command) == file.value());
-  }
-
   /** Completes when none of the present commands can be carried out any more. */
   CompletableFuture<Void> allDecided() {
-    return decided(one -> true);
-  }
-
-  private CompletableFuture<Void> decided(Predicate<Inquiry> which) {
     return CompletableFuture.allOf(
-        undecided.stream()
-            .filter(which)
-            .map(Inquiry::decided)
-            .toArray(CompletableFuture<?>[]::new));
+        undecided.stream().map(Inquiry::decided).toArray(CompletableFuture<?>[]::new));
   }
 
   private static boolean opens(Operation command) {
     return command.hasOpen() || command.getCreate().getOpenBy() != 0;
-  }
-
-  /** 0: it changes no lock. */
-  private static long lockedBy(Operation command) {
-    return command.hasLock() ? command.getLock().getInode() : command.getEndLocks().getInode();
   }
 
   @Override

@@ -3,7 +3,6 @@ package io.regionfs.meta;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Evictable;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Forwarded;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
@@ -86,9 +85,6 @@ public interface DelegatedDirectories {
     default Evictable evictable() {
       return Evictable.getDefaultInstance();
     }
-
-    /** Wakes the requests for locks that have been granted. */
-    void granted(List<FileLock> locks);
   }
 
   /** The client with its methods that wait. */

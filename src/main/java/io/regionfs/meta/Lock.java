@@ -10,4 +10,8 @@ package io.regionfs.meta;
  * @param last last byte; Long.MAX_VALUE is the end of any file
  * @param pid the process that asked, for display only; 0: a process of another node
  */
-public record Lock(long owner, boolean flock, boolean exclusive, long first, long last, int pid) {}
+public record Lock(long owner, boolean flock, boolean exclusive, long first, long last, int pid) {
+  boolean asksTheSame(Lock other) {
+    return other.equals(new Lock(owner, flock, exclusive, first, last, other.pid));
+  }
+}

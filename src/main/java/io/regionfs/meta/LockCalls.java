@@ -1,408 +1,286 @@
 package io.regionfs.meta;
 
+import io.regionfs.meta.NodeLocks.Next;
+import io.regionfs.meta.NodeLocks.Pending;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.proto.EndLocks;
-import io.regionfs.proto.FileLock;
-import io.regionfs.proto.LockKind;
+import io.regionfs.proto.AddNode;
+import io.regionfs.proto.JoinReply;
+import io.regionfs.proto.LockAnswer;
+import io.regionfs.proto.LockClaim;
+import io.regionfs.proto.LockMark;
 import io.regionfs.proto.LockReply;
-import io.regionfs.proto.LockRight;
-import io.regionfs.proto.LockState;
+import io.regionfs.proto.LockReports;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.Query;
+import io.regionfs.proto.Recall;
 import io.regionfs.proto.Reply;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's calls about locks. Safe for use by many threads.
+ * Sends the reports of {@link NodeLocks}, and lets programs wait. Safe for use by many threads.
  *
  * <pre>
- * asking     → granted, refused  by the answer
- * asking     → waiting           the service has queued the request
- * waiting    → asking            the leader says that it is granted; or after 1 to 4 s, as that may get lost
- * either     → cancelling        the caller gives up, or the outcome is not known
- * cancelling → granted           the request was granted first, and the caller has waited for this answer
- * cancelling → unlocking         it was granted first, and the caller has gone
- * cancelling → refused           otherwise
+ * asking  → granted, refused  by the answer, which the leader holds back for a moment
+ * asking  → waiting           the answer has only the place in the queue
+ * waiting → granted, refused  by a call of the leader
+ * waiting → asking            after a second, as that call may get lost
+ * either  → withdrawn         the caller gives up; the next report lacks the request
  * </pre>
- *
- * <p>A worker repeats a cancellation or an unlock until it is answered. Until then, the next
- * request of the same owner for the same inode waits.
  */
 final class LockCalls implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LockCalls.class);
-  private static final long FIRST_PAUSE_MILLIS = 1_000;
-  private static final long LONGEST_PAUSE_MILLIS = 4_000;
-  private static final long CANCEL_MILLIS = 2_000;
-  private static final long RETRY_MILLIS = 1_000;
+  private static final Duration PAUSE = Duration.ofSeconds(1);
+  private static final Duration REJOIN_PAUSE = Duration.ofMillis(50);
 
   private final Environment environment;
   private final Commands commands;
-  private final AtomicLong requests = new AtomicLong();
+  private final LeaderCalls calls;
+  private final NodeCache cache;
+  private final NodeLocks state;
+  private final Workers workers;
+  private volatile Runnable onLost = () -> {};
+  private volatile Consumer<InodeId> awaitCloses = file -> {};
 
-  /**
-   * By the number of the request. Completes when the leader says that the request has been granted.
-   */
-  private final Map<Long, CompletableFuture<Void>> hints = new ConcurrentHashMap<>();
-
-  private final Map<Holder, CompletableFuture<?>> unsettled = new ConcurrentHashMap<>();
-
-  private final Workers afterwards;
-  private final CachedLocks cached;
-
-  private record Holder(InodeId inode, long owner, boolean flock) {}
-
-  LockCalls(Environment environment, Commands commands, NodeCache cache, LeasedOpens opens) {
+  LockCalls(Environment environment, Commands commands, LeaderCalls calls, NodeCache cache) {
     this.environment = environment;
-    this.afterwards = new Workers(environment, "metadata-locks", Integer.MAX_VALUE);
     this.commands = commands;
-    this.cached = new CachedLocks(environment, new RightCalls(cache, opens), afterwards);
+    this.calls = calls;
+    this.cache = cache;
+    this.state = new NodeLocks(environment);
+    this.workers = new Workers(environment, "metadata-locks", Integer.MAX_VALUE);
+    environment.checkAfterEachEvent(state::checkInvariants);
   }
 
-  CachedLocks cached() {
-    return cached;
+  void onLocksLost(Runnable listener) {
+    onLost = listener;
   }
 
-  /** See {@link Metadata#lockHere}. */
-  boolean lockHere(InodeId inode, Lock lock, boolean wait) {
-    try {
-      return cached.lock(inode, lock, wait);
-    } catch (InterruptedException e) {
-      throw interrupted(e);
-    }
+  void beforeLockRefusals(Consumer<InodeId> task) {
+    awaitCloses = task;
+  }
+
+  private boolean isLeaseHeld() {
+    return cache.leasedNanos() > 0;
+  }
+
+  /** See {@link Metadata#grantsLocks}. */
+  boolean grantsLocks(InodeId file) {
+    return (state.isAlone(file) && isLeaseHeld()) || commands.delegated().holds(file);
   }
 
   /** See {@link Metadata#lock}. */
-  void lock(InodeId inode, Lock lock, boolean wait, boolean held) {
-    long request = wait ? requests.incrementAndGet() : 0;
-    try {
-      awaitSettled(new Holder(inode, lock.owner(), lock.flock()));
-      lock(inode, lock, request);
-    } catch (InterruptedException e) {
-      abandon(inode, lock, request, held, interrupted(e));
-    } catch (FsException e) {
-      if (!e.isOutcomeUnknown()) {
-        throw e;
+  void lock(InodeId file, Lock lock, boolean wait, LongConsumer onQueued) {
+    Next next = state.lock(file, lock, wait, isLeaseHeld());
+    if (next == Next.ASK && markInJournal(file)) {
+      next = state.lock(file, lock, wait, true);
+    }
+    if (next == Next.ASK) {
+      try {
+        next = ask(state.ask(file, lock, wait), onQueued);
+      } catch (FsException e) {
+        if (e.errno() != Errno.ESTALE) {
+          throw e;
+        }
+        commands.delegated().sync(); // only the journal may have had the file
+        next = ask(state.ask(file, lock, wait), onQueued);
       }
-      abandon(inode, lock, request, held, e);
+    }
+    if (next == Next.REPORT) {
+      report(file);
+    }
+  }
+
+  /** No other node has a mark on a delegated file, or gets one before the journal is committed. */
+  private boolean markInJournal(InodeId file) {
+    DelegatedDirectories delegated = commands.delegated();
+    LockMark mark = delegated.holds(file) ? state.newMark(file) : null;
+    if (mark == null) {
+      return false;
+    }
+    Reply reply = delegated.execute(Operation.newBuilder().setAddLockMark(mark));
+    if (reply == null || reply.getErrno() != 0) {
+      return false;
+    }
+    state.onJournaled(mark);
+    return true;
+  }
+
+  private Next ask(Pending request, LongConsumer onQueued) {
+    try {
+      return await(request, onQueued);
+    } catch (FsException e) {
+      // A signal ends only a wait. A lock that is free is taken.
+      if (e.errno() == Errno.EINTR && state.stopWaiting(request)) {
+        reportBriefly(request.file, request.number);
+        boolean usable = state.outcome(request).getErrno() == 0 && isLeaseHeld();
+        Next next = usable ? state.take(request) : Next.ASK;
+        if (next != Next.ASK) {
+          return next;
+        }
+      }
+      throw e;
     } finally {
-      hints.remove(request);
-    }
-  }
-
-  private void lock(InodeId inode, Lock lock, long request) throws InterruptedException {
-    long pause = FIRST_PAUSE_MILLIS;
-    CompletableFuture<Void> hint = expectHint(request);
-    LockState state = ask(inode, lock, request);
-    while (state == LockState.LOCK_STATE_WAITING) {
-      boolean told = environment.await(hint, Duration.ofMillis(pause));
-      pause = told ? pause : Math.min(2 * pause, LONGEST_PAUSE_MILLIS);
-      hint = expectHint(request);
-      state = askAgain(inode, lock, request);
-    }
-    if (state != LockState.LOCK_STATE_GRANTED) {
-      throw new FsException(Errno.EAGAIN, "another's lock stands against it");
-    }
-  }
-
-  /** Before each question: the hint may overtake the answer. */
-  private CompletableFuture<Void> expectHint(long request) {
-    CompletableFuture<Void> hint = new CompletableFuture<>();
-    hints.put(request, hint);
-    return hint;
-  }
-
-  private LockState ask(InodeId inode, Lock lock, long request) {
-    return commands
-        .sendAsMember(
-            node ->
-                Operation.newBuilder()
-                    .setLock(message(inode, node, lock, kind(lock)).setRequest(request)),
-            null)
-        .getLock()
-        .getState();
-  }
-
-  /**
-   * Repeats a request that waits. While the service takes no commands (ENOSPC), the request keeps
-   * its place in the queue.
-   */
-  private LockState askAgain(InodeId inode, Lock lock, long request) {
-    try {
-      return ask(inode, lock, request);
-    } catch (FsException e) {
-      if (e.errno() != Errno.ENOSPC) {
-        throw e;
+      if (state.withdraw(request)) {
+        reportBriefly(request.file, 0);
       }
-      return LockState.LOCK_STATE_WAITING;
     }
   }
 
-  private static LockKind kind(Lock lock) {
-    return lock.exclusive() ? LockKind.LOCK_KIND_EXCLUSIVE : LockKind.LOCK_KIND_SHARED;
-  }
-
-  private static FileLock.Builder message(InodeId inode, NodeId node, Lock lock, LockKind kind) {
-    return FileLock.newBuilder()
-        .setInode(inode.value())
-        .setNode(node.value())
-        .setOwner(lock.owner())
-        .setFlock(lock.flock())
-        .setKind(kind)
-        .setFirst(lock.first())
-        .setLast(lock.last())
-        .setPid(lock.pid());
-  }
-
-  /** The message that asks for a conflicting lock. */
-  FileLock.Builder message(InodeId inode, Lock lock) {
-    return message(inode, commands.self(), lock, kind(lock));
-  }
-
-  /** The lock in the reply to that question; null: nothing conflicts. */
-  @Nullable Lock conflicting(LockReply reply) {
-    if (!reply.hasConflicting()) {
-      return null;
+  private Next await(Pending request, LongConsumer onQueued) {
+    long place = 0;
+    boolean due = true;
+    while (true) {
+      boolean leased = isLeaseHeld();
+      if ((due || !leased) && !send(request.file, place == 0 ? request.number : 0, !leased)) {
+        await(new CompletableFuture<>(), REJOIN_PAUSE);
+        due = true;
+        continue;
+      }
+      // Without a lease, only an answer that a majority has confirmed shows that the node is a
+      // member.
+      Next next = !leased || isLeaseHeld() ? state.take(request) : Next.ASK;
+      if (next != Next.ASK) {
+        return next;
+      }
+      long known = state.outcome(request).getPlace();
+      if (known != place) {
+        place = known;
+        onQueued.accept(place);
+      }
+      boolean woken = await(state.decided(request), PAUSE);
+      due =
+          woken
+              ? !state.outcome(request).getDecided()
+              : !state.isReportedWithin(request.file, PAUSE);
     }
-    FileLock found = reply.getConflicting();
-    boolean here = found.getNode() == commands.self().value();
-    return new Lock(
-        found.getOwner(),
-        found.getFlock(),
-        found.getKind() == LockKind.LOCK_KIND_EXCLUSIVE,
-        found.getFirst(),
-        found.getLast(),
-        here ? found.getPid() : 0);
   }
 
-  /**
-   * Cancels a request whose outcome is unknown. Returns normally if the lock was granted after all;
-   * otherwise throws {@code failure}.
-   */
-  private void abandon(InodeId inode, Lock lock, long request, boolean held, FsException failure) {
-    Operation.Builder cancel =
-        Operation.newBuilder()
-            .setCancelLock(message(inode, commands.self(), lock, kind(lock)).setRequest(request));
-    CompletableFuture<Boolean> granted = new CompletableFuture<>();
-    CompletableFuture<Boolean> taken = new CompletableFuture<>();
-    settleLater(
-        new Holder(inode, lock.owner(), lock.flock()),
-        () -> {
-          granted.complete(isGranted(cancel));
-          environment.await(taken);
-          if (granted.getNow(false) && !taken.getNow(false) && !held) {
-            sendUntilDone(unlocking(inode, lock));
-          }
-        });
+  private boolean await(CompletableFuture<?> future, Duration most) {
     try {
-      boolean answered = environment.await(granted, Duration.ofMillis(CANCEL_MILLIS));
-      taken.complete(answered && granted.getNow(false));
+      return environment.await(future, most);
     } catch (InterruptedException e) {
-      failure.addSuppressed(e);
-      taken.complete(false);
-    }
-    if (!taken.getNow(false)) {
-      throw failure;
-    }
-  }
-
-  private boolean isGranted(Operation.Builder cancel) {
-    Reply reply = sendUntilDone(cancel);
-    return reply != null && reply.getLock().getState() == LockState.LOCK_STATE_GRANTED;
-  }
-
-  /** See {@link MetadataClient#giveUpKeptPlaces}. */
-  void giveUpKeptPlaces(List<FileLock> requests) {
-    for (FileLock request : requests) {
-      FileLock place = request.toBuilder().setRequest(Metadata.KEPT_PLACE).build();
-      var unused = sendUntilDone(Operation.newBuilder().setCancelLock(place));
+      throw new FsException(Errno.EINTR, "interrupted while waiting for a lock", e);
     }
   }
 
   /** See {@link Metadata#unlock}. */
-  void unlock(InodeId inode, Lock lock) {
-    if (!cached.unlock(inode, lock)) {
-      end(new Holder(inode, lock.owner(), lock.flock()), unlocking(inode, lock));
+  void unlock(InodeId file, Lock range) {
+    if (state.unlock(file, range) == Next.REPORT) {
+      report(file);
     }
   }
 
-  private Operation.Builder unlocking(InodeId inode, Lock lock) {
-    return Operation.newBuilder()
-        .setLock(message(inode, commands.self(), lock, LockKind.LOCK_KIND_UNLOCK));
+  /** See {@link Metadata#conflicting}. */
+  @Nullable Lock conflicting(InodeId file, Lock lock, Function<Query.Builder, Reply> service) {
+    Lock own = state.conflicting(file, lock);
+    if (own != null || (state.isAlone(file) && isLeaseHeld())) {
+      return own;
+    }
+    int self = commands.self().value();
+    LockReply reply =
+        service
+            .apply(Query.newBuilder().setConflictingLock(LockProtocol.message(file, self, lock)))
+            .getLock();
+    return reply.hasConflicting() ? LockProtocol.lock(reply.getConflicting(), self) : null;
   }
 
-  /** See {@link Metadata#endLocks}. */
-  void end(InodeId inode, long owner, boolean flock) {
-    if (cached.unlock(inode, new Lock(owner, flock, false, 0, Long.MAX_VALUE, 0))) {
+  /** See {@link MetadataClient#giveUpKeptPlaces}. */
+  void giveUpKeptPlaces() {
+    state.withdrawInherited().forEach(this::report);
+  }
+
+  /** For a caller that must not wait for a service that is away. */
+  private void reportBriefly(InodeId file, long awaited) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    workers.executeUnlessClosed(
+        () -> {
+          report(file, awaited);
+          done.complete(null);
+        });
+    try {
+      boolean unused = workers.isClosed() || environment.await(done, PAUSE);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void report(InodeId file) {
+    report(file, 0);
+  }
+
+  /** If the caller has to give up, a worker goes on. */
+  private void report(InodeId file, long awaited) {
+    try {
+      boolean unused = send(file, awaited, false);
+    } catch (FsException e) {
+      LOG.debug("The locks of inode {} are not reported: {}", file, e.getMessage());
+      if (e.isOutcomeUnknown()) {
+        workers.schedule(e.errno() == Errno.EINTR ? Duration.ZERO : PAUSE, () -> report(file));
+      }
+    }
+  }
+
+  /** Returns false if the membership has ended, and with it all locks. */
+  private boolean send(InodeId file, long awaited, boolean confirmed) {
+    if (commands.self().equals(NodeId.NONE)) {
+      throw new FsException(Errno.ENOTCONN, "not a member of a cluster");
+    }
+    while (true) {
+      LockReports.Builder report = state.report(file).setAwaited(awaited).setConfirmed(confirmed);
+      Reply reply = calls.answer(commands.request().setLocks(report));
+      if (reply.getErrno() == Errno.ESTALE.code()) {
+        return false;
+      }
+      LockAnswer answer = LeaderCalls.checked(reply).getLockAnswer();
+      state.onAnswer(answer);
+      if (!answer.getAgain()) {
+        return true;
+      }
+    }
+  }
+
+  /** Answers a call of the leader about locks. Does not wait. */
+  void onRecall(Recall recall, Consumer<Reply> responder) {
+    if (recall.hasLockAnswer()) {
+      state.onAnswer(recall.getLockAnswer());
+      responder.accept(Reply.getDefaultInstance());
       return;
     }
-    EndLocks end =
-        EndLocks.newBuilder()
-            .setInode(inode.value())
-            .setNode(commands.self().value())
-            .setOwner(owner)
-            .setFlock(flock)
-            .build();
-    end(new Holder(inode, owner, flock), Operation.newBuilder().setEndLocks(end));
-  }
-
-  private void end(Holder holder, Operation.Builder ending) {
-    try {
-      commands.send(ending);
-    } catch (FsException e) {
-      if (mayHelpLater(e)) {
-        LOG.debug("Locks of inode {} end later", holder.inode, e);
-        settleLater(holder, () -> sendUntilDone(ending));
-      }
-    }
-  }
-
-  /**
-   * Whether to repeat a call that releases locks. Any other error means that the node has no lock
-   * there any more.
-   */
-  private static boolean mayHelpLater(FsException failure) {
-    return failure.isOutcomeUnknown() || failure.errno() == Errno.ENOSPC;
-  }
-
-  private void awaitSettled(Holder holder) throws InterruptedException {
-    CompletableFuture<?> before = unsettled.get(holder);
-    if (before != null) {
-      environment.await(before);
-    }
-  }
-
-  private interface Task {
-    void run() throws InterruptedException;
-  }
-
-  private void settleLater(Holder holder, Task task) {
-    CompletableFuture<?> settled = new CompletableFuture<>();
-    CompletableFuture<?> before = unsettled.put(holder, settled);
-    try {
-      afterwards.execute(
-          () -> {
-            try {
-              if (before != null) {
-                environment.await(before);
-              }
-              environment.await(commands.abandoned().locksDecided(holder.inode));
-              task.run();
-            } catch (InterruptedException e) {
-              Thread.currentThread().interrupt(); // closed: the locks end with the membership
-            } finally {
-              settled.complete(null);
-              unsettled.remove(holder, settled);
-            }
-          });
-    } catch (RejectedExecutionException e) {
-      settled.complete(null);
-      LOG.debug("Locks of inode {} end with the membership", holder.inode, e);
-    }
-  }
-
-  /** Null if the service refused the operation, or if this object was closed. */
-  private @Nullable Reply sendUntilDone(Operation.Builder operation) {
-    try {
-      while (!afterwards.isClosed()) {
-        try {
-          return commands.send(operation);
-        } catch (FsException e) {
-          if (!mayHelpLater(e)) {
-            return null;
+    LockClaim claim = recall.getLockClaim();
+    workers.execute(
+        () -> {
+          if (claim.getAfterCloses()) {
+            claim.getInodesList().forEach(file -> awaitCloses.accept(new InodeId(file)));
           }
-        }
-        environment.sleep(Duration.ofMillis(RETRY_MILLIS));
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // closed: the membership ends, and with it all locks
-    }
-    return null;
+          responder.accept(
+              Reply.newBuilder().setClaimedLocks(state.claim(recall.getTerm(), claim)).build());
+        });
   }
 
-  /** Wakes the requests that have got their locks, as the leader says. */
-  void granted(List<FileLock> granted) {
-    for (FileLock lock : granted) {
-      CompletableFuture<Void> hint = hints.get(lock.getRequest());
-      if (hint != null) {
-        hint.complete(null);
-      }
-    }
+  void onLeaseLost() {
+    state.onLeaseLost();
+    onLost.run();
   }
 
-  private static FsException interrupted(InterruptedException e) {
-    return new FsException(Errno.EINTR, "interrupted while waiting for a lock", e);
+  void onJoined(AddNode sent, JoinReply reply) {
+    state.onJoined(sent, reply);
   }
 
   /** Stops the background calls. Locks that are not released yet end with the node's membership. */
   @Override
   public void close() {
-    afterwards.close();
-  }
-
-  private final class RightCalls implements CachedLocks.Service {
-    private final NodeCache cache;
-    private final LeasedOpens opens;
-
-    RightCalls(NodeCache cache, LeasedOpens opens) {
-      this.cache = cache;
-      this.opens = opens;
-    }
-
-    @Override
-    public boolean isLeaseHeld() {
-      return cache.leasedNanos() > 0;
-    }
-
-    /** A repeated unlock could end a later lock. Locks of a delegated file need no call anyway. */
-    @Override
-    public boolean mayTake(InodeId file) {
-      return unsettled.isEmpty() && !commands.delegated().holds(file);
-    }
-
-    @Override
-    public boolean take(InodeId file, long number) {
-      try {
-        Reply reply = commands.send(Operation.newBuilder().setTakeLockRight(right(file, number)));
-        return reply.getLock().getState() == LockState.LOCK_STATE_GRANTED;
-      } catch (FsException e) {
-        if (e.isOutcomeUnknown()) {
-          throw e;
-        }
-        LOG.debug("The service keeps the locks of inode {}: {}", file, e.getMessage());
-        return false;
-      }
-    }
-
-    @Override
-    public void onOpening(InodeId file) {
-      var unused = opens.report(List.of(file));
-    }
-
-    @Override
-    public boolean giveBack(InodeId file, long number, List<Lock> held) {
-      LockRight.Builder right = right(file, number);
-      held.forEach(lock -> right.addHeld(message(file, lock)));
-      return sendUntilDone(Operation.newBuilder().setReturnLockRight(right)) != null;
-    }
-
-    private LockRight.Builder right(InodeId file, long number) {
-      return LockRight.newBuilder()
-          .setInode(file.value())
-          .setNode(commands.self().value())
-          .setNumber(number);
-    }
+    workers.close();
   }
 }

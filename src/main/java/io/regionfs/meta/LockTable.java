@@ -9,9 +9,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The locks that this node's programs hold in one file. Not safe for use by several threads. */
 final class LockTable {
-  /** So they fit into a call, and stay below the service's limit. */
-  private static final int MOST_RANGES = 256;
-
   private final Map<Owner, Held> held = new LinkedHashMap<>();
 
   private record Owner(long number, boolean flock) {
@@ -35,20 +32,41 @@ final class LockTable {
     }
   }
 
-  void hold(Lock lock) {
-    Held before = held.get(new Owner(lock));
-    LockRanges ranges = before == null ? new LockRanges() : before.ranges;
-    ranges.set(lock.first(), lock.last(), lock.exclusive());
-    held.put(new Owner(lock), new Held(ranges, lock));
+  private LockRanges rangesOf(Lock lock) {
+    Held own = held.get(new Owner(lock));
+    return own == null ? new LockRanges() : own.ranges;
   }
 
-  void release(Lock range) {
-    held.computeIfPresent(
-        new Owner(range),
-        (owner, own) -> {
-          own.ranges.clear(range.first(), range.last());
-          return own.ranges.isEmpty() ? null : own;
-        });
+  /** Returns whether exclusive bytes have become shared. */
+  boolean hold(Lock lock) {
+    LockRanges ranges = rangesOf(lock);
+    boolean weakens = !lock.exclusive() && ranges.find(lock.first(), lock.last(), true) != null;
+    ranges.set(lock.first(), lock.last(), lock.exclusive());
+    held.put(new Owner(lock), new Held(ranges, lock));
+    return weakens;
+  }
+
+  /** Returns whether the owner had any of the bytes. */
+  boolean release(Lock range) {
+    LockRanges ranges = rangesOf(range);
+    boolean had = ranges.find(range.first(), range.last(), false) != null;
+    ranges.clear(range.first(), range.last());
+    if (ranges.isEmpty()) {
+      held.remove(new Owner(range));
+    }
+    return had;
+  }
+
+  /** Whether the owner has this lock, or a stronger one. */
+  boolean includes(Lock lock) {
+    LockRanges ranges = rangesOf(lock);
+    return ranges.covers(lock.first(), lock.last(), true)
+        || ranges.covers(lock.first(), lock.last(), lock.exclusive());
+  }
+
+  boolean isSplitBy(Lock range) {
+    LockRanges.Range met = rangesOf(range).find(range.first(), range.last(), false);
+    return met != null && met.first() < range.first() && met.last() > range.last();
   }
 
   /** The conflicting lock of another owner that begins lowest, or null. */
@@ -66,12 +84,12 @@ final class LockTable {
     return lowest;
   }
 
-  boolean isFull() {
+  int size() {
     int ranges = 0;
     for (Held own : held.values()) {
       ranges += own.ranges.size();
     }
-    return ranges >= MOST_RANGES;
+    return ranges;
   }
 
   List<Lock> all() {

@@ -249,7 +249,7 @@ public final class Membership implements AutoCloseable {
       node.setSite(identity.site);
     }
     if (resumption != null) {
-      node.setResumption(resumption);
+      node.setResumption(resumption.toBuilder().setClaimsLocks(true));
     }
     endLease();
     long sent = environment.nanos();
@@ -276,6 +276,7 @@ public final class Membership implements AutoCloseable {
     metadata.calls().cluster(reply.getClusterId());
     metadata.calls().sender(sender(reply));
     metadata.speakFor(new NodeId(reply.getNode()));
+    metadata.locks().onJoined(node.build(), reply);
     extendLease(reply.getTerm(), sent, cacheLeaseNanos(reply));
     return reply;
   }
@@ -438,6 +439,7 @@ public final class Membership implements AutoCloseable {
     replaced = true;
     endLease();
     lostLeases.incrementAndGet();
+    metadata.locks().onLeaseLost();
     listener.replaced(reason);
   }
 
@@ -529,9 +531,9 @@ public final class Membership implements AutoCloseable {
   private void rejoin(Listener listener) {
     LOG.warn("The lease had run out; joining again");
     lostLeases.set(lostBeforeJoin + 1);
+    metadata.locks().onLeaseLost();
     metadata.delegated().onLeaseLost();
     join(joined.getNode(), null);
-    metadata.locks().cached().onJoined();
     long lost = lostLeases.get();
     lostBeforeJoin = lost;
     callbacks.execute(

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,9 +34,6 @@ public interface Metadata extends AutoCloseable {
    * is not in the file's group.
    */
   int ACL_KILL_SETGID = 0x100;
-
-  /** The number of a lock request of an earlier process that has not been made again yet. */
-  long KEPT_PLACE = Long.MAX_VALUE;
 
   /** For how long a node uses its list of {@link #recentNodes}. */
   Duration RECENT_NODES = Duration.ofSeconds(1);
@@ -272,9 +270,8 @@ public interface Metadata extends AutoCloseable {
   void removeXattr(InodeId inode, byte[] name);
 
   /**
-   * Takes a lock for an owner of this node, which must have the inode open. The new lock replaces
-   * the owner's earlier locks on these bytes. After an interrupt or a timeout the lock is not
-   * taken.
+   * Takes a lock for an owner of this node. The new lock replaces the owner's earlier locks on
+   * these bytes. After an interrupt or a timeout the lock is not taken.
    *
    * <ul>
    *   <li>EAGAIN: another lock or an earlier request conflicts, and {@code wait} is false.
@@ -283,29 +280,24 @@ public interface Metadata extends AutoCloseable {
    * </ul>
    *
    * @param wait whether to wait until conflicting locks are released
-   * @param held whether the owner already has a lock on some of these bytes
+   * @param onQueued hears the place of a request that waits, which the next process would need
    */
-  void lock(InodeId inode, Lock lock, boolean wait, boolean held);
+  void lock(InodeId inode, Lock lock, boolean wait, LongConsumer onQueued);
 
-  /**
-   * As {@link #lock}, if this node can grant the locks of the file by itself. An open under a lease
-   * is enough for that.
-   *
-   * @return false if {@link #lock} has to follow
-   */
-  boolean lockHere(InodeId inode, Lock lock, boolean wait);
+  /** Whether a lock that does not wait will probably need no call. */
+  boolean grantsLocks(InodeId inode);
+
+  /** The listener runs when all locks are lost, before the node joins again. It must not wait. */
+  void onLocksLost(Runnable listener);
+
+  /** The task runs before another node is refused because of this one's locks in a file. */
+  void beforeLockRefusals(Consumer<InodeId> task);
 
   /**
    * Releases the owner's locks on these bytes. If the service cannot be reached, the release is
    * repeated in the background.
    */
   void unlock(InodeId inode, Lock lock);
-
-  /**
-   * Releases all locks of this owner on the inode. If the service cannot be reached, the release is
-   * repeated in the background.
-   */
-  void endLocks(InodeId inode, long owner, boolean flock);
 
   /** A lock that somebody holds and that conflicts with this one; null: there is none. */
   @Nullable Lock conflicting(InodeId inode, Lock lock);

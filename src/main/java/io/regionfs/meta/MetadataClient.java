@@ -21,7 +21,6 @@ import io.regionfs.proto.Evictable;
 import io.regionfs.proto.EvictingDirectory;
 import io.regionfs.proto.FileCountsQuery;
 import io.regionfs.proto.FileGroups;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FilesAtQuery;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.ListQuery;
@@ -45,6 +44,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -96,7 +96,7 @@ public final class MetadataClient implements Metadata {
     this.known = new KnownNodes(environment, this::tryToListNodes, this::nodes);
     this.calls = new LeaderCalls(environment, replicas, options);
     this.commands = new Commands(environment, calls, cache, leasedOpens);
-    this.locks = new LockCalls(environment, commands, cache, leasedOpens);
+    this.locks = new LockCalls(environment, commands, calls, cache);
     this.queries =
         new CachedQueries(
             environment, cache, this::answer, inode -> commands.delegated().holds(inode));
@@ -317,13 +317,23 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
-  public void lock(InodeId inode, Lock lock, boolean wait, boolean held) {
-    locks.lock(inode, lock, wait, held);
+  public void lock(InodeId inode, Lock lock, boolean wait, LongConsumer onQueued) {
+    locks.lock(inode, lock, wait, onQueued);
   }
 
   @Override
-  public boolean lockHere(InodeId inode, Lock lock, boolean wait) {
-    return locks.lockHere(inode, lock, wait);
+  public boolean grantsLocks(InodeId inode) {
+    return locks.grantsLocks(inode);
+  }
+
+  @Override
+  public void onLocksLost(Runnable listener) {
+    locks.onLocksLost(listener);
+  }
+
+  @Override
+  public void beforeLockRefusals(Consumer<InodeId> task) {
+    locks.beforeLockRefusals(task);
   }
 
   @Override
@@ -332,14 +342,8 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
-  public void endLocks(InodeId inode, long owner, boolean flock) {
-    locks.end(inode, owner, flock);
-  }
-
-  @Override
   public @Nullable Lock conflicting(InodeId inode, Lock lock) {
-    Query.Builder query = Query.newBuilder().setConflictingLock(locks.message(inode, lock));
-    return locks.cached().conflicting(inode, lock, () -> locks.conflicting(ask(query).getLock()));
+    return locks.conflicting(inode, lock, this::ask);
   }
 
   @Override
@@ -503,9 +507,9 @@ public final class MetadataClient implements Metadata {
     return calls.outcomeOf(client, sequence);
   }
 
-  /** Gives up the places that these lock requests of an earlier process still have. */
-  public void giveUpKeptPlaces(List<FileLock> requests) {
-    locks.giveUpKeptPlaces(requests);
+  /** Gives up the places that lock requests of an earlier process still have. */
+  public void giveUpKeptPlaces() {
+    locks.giveUpKeptPlaces();
   }
 
   /** Sets the node that this client speaks for. */
@@ -760,11 +764,6 @@ public final class MetadataClient implements Metadata {
       @Override
       public Evictable evictable() {
         return evictions.lastTold();
-      }
-
-      @Override
-      public void granted(List<FileLock> granted) {
-        locks.granted(granted);
       }
     };
   }

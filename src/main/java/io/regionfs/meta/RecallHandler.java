@@ -10,7 +10,6 @@ import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.threads.Workers;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
@@ -18,8 +17,7 @@ import java.util.function.Supplier;
 /**
  * Answers recalls of the metadata service. It answers after the node's cache and its {@link
  * Metadata.ForgetListener} have dropped the inodes. The answer lists those that are open under a
- * lease ({@link LeasedOpens}). A recall also lists the locks that have been granted to waiting
- * requests of this node.
+ * lease ({@link LeasedOpens}).
  */
 public final class RecallHandler implements RpcHandler, AutoCloseable {
   private final NodeCache cache;
@@ -53,9 +51,10 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
       responder.reply(Refusal.of(Errno.EINVAL, "not a recall"));
       return;
     }
-    locks.granted(request.getRecall().getGrantedList());
     try {
-      if (request.getRecall().hasAllowances()) {
+      if (request.getRecall().hasLockClaim() || request.getRecall().hasLockAnswer()) {
+        locks.onRecall(request.getRecall(), responder::reply);
+      } else if (request.getRecall().hasAllowances()) {
         allowances.execute(() -> responder.reply(returnAllowances(request.getRecall())));
       } else if (request.getRecall().getLookedCount() > 0) {
         looks.execute(() -> responder.reply(sendJournal(request.getRecall())));
@@ -115,16 +114,9 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
             .build());
   }
 
-  /** The complement of an inode's number stands for the right to grant its locks. */
+  /** Negative numbers are lock rights of an earlier process, which end when this one has joined. */
   private void recallDelegated(Recall recall) {
-    List<Long> inodes = new ArrayList<>();
-    for (long key : recall.getDelegatedList()) {
-      if (key < 0) {
-        locks.cached().onRecall(new InodeId(~key));
-      } else {
-        inodes.add(key);
-      }
-    }
+    List<Long> inodes = recall.getDelegatedList().stream().filter(key -> key > 0).toList();
     if (!inodes.isEmpty()) {
       delegated.get().onRecall(inodes, recall.getForOthers());
     }

@@ -2,7 +2,6 @@ package io.regionfs.metaserver;
 
 import io.regionfs.metaserver.state.AcquisitionChoice;
 import io.regionfs.metaserver.state.Footprint;
-import io.regionfs.metaserver.state.LockRights;
 import io.regionfs.metaserver.state.NamedInodes;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.AcquireInodes;
@@ -72,10 +71,6 @@ final class AcquisitionPolicy {
     if (query.hasLookup() || query.hasList()) {
       readers.note(NamedInodes.of(query), node, clock.getAsLong());
     }
-    long locked = LockRights.lockedBy(request.getOperation());
-    if (locked != 0) {
-      writers.note(LockRights.key(locked), node, clock.getAsLong());
-    }
     for (long directory : Footprint.directories(request.getOperation())) {
       writers.note(directory, node, clock.getAsLong());
     }
@@ -112,7 +107,7 @@ final class AcquisitionPolicy {
   }
 
   /** Whether the inode stays with the service for the sake of other nodes than this one. */
-  boolean isShared(long inode, int node) {
+  private boolean isShared(long inode, int node) {
     long now = clock.getAsLong();
     return left(inode, now) > 0 || writers.isUsedByOthers(inode, node, now - firstPause);
   }

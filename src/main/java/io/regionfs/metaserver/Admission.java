@@ -1,13 +1,18 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.meta.LockProtocol;
 import io.regionfs.meta.ReadReports;
+import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.HeapNeeds;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.model.Errno;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.LockKind;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
+import io.regionfs.proto.Reply;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides which commands the leader takes while its disk or its heap is short of room. What is left
@@ -17,6 +22,8 @@ import io.regionfs.proto.Query;
 final class Admission {
   /** So many locks take little heap, and programs need them even to read or remove files. */
   private static final int FEW_LOCKS = 1000;
+
+  private static final int MOST_LOCKS = 1_000_000;
 
   private final ReplicatedLog log;
   private final HeapLimit heap;
@@ -48,12 +55,22 @@ final class Admission {
     return taken ? "" : "at the metadata service, " + heap.refusal();
   }
 
+  /** Null if there is room for a lock beside so many in its file, and in all files. */
+  @Nullable Reply refusalOfLock(int inFile, int total) {
+    if (inFile >= LockProtocol.MOST_PER_FILE || total >= MOST_LOCKS) {
+      return FixedReplies.refusal(Errno.ENOLCK, "the file or the cluster has too many locks");
+    }
+    return total >= FEW_LOCKS && heap.isFull()
+        ? FixedReplies.refusal(Errno.ENOSPC, "at the metadata service, " + heap.refusal())
+        : null;
+  }
+
   private boolean mayUseReserve(Operation operation) {
     if (ReadReports.isReport(operation)) {
       return false;
     }
     return switch (operation.getOperationCase()) {
-      case DELEGATED, RESERVE_INODES, SALVAGE, RETURN_LOCK_RIGHT -> true;
+      case DELEGATED, RESERVE_INODES, SALVAGE, END_LOCK_MARKS, RETURN_LOCK_RIGHT -> true;
       case REMOVE, EVICT, DROPPED, END_EXPORT, SETTLE, CANCEL_LOCK, END_LOCKS -> true;
       case LOCK -> operation.getLock().getKind() == LockKind.LOCK_KIND_UNLOCK;
       // Readers would use the reserve up. Their closes are deferred like their opens.

@@ -84,7 +84,7 @@ final class AffectedInodes {
           DROPPED ->
           true;
       case LOCK, CANCEL_LOCK, END_LOCKS, TAKE_LOCK_RIGHT, RETURN_LOCK_RIGHT, SET_QUOTA -> true;
-      case REPAIR_QUOTAS, REQUEST_ALLOWANCE -> true;
+      case ADD_LOCK_MARK, END_LOCK_MARKS, REPAIR_QUOTAS, REQUEST_ALLOWANCE -> true;
       default -> false;
     };
   }

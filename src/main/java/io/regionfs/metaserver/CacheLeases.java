@@ -212,10 +212,6 @@ final class CacheLeases {
     ticks.setWithin(TICK);
   }
 
-  boolean canRecall() {
-    return outboxes != null;
-  }
-
   /** Adds something to a node's outbox, if nodes can be called. */
   void tell(int node, Consumer<Outbox> addition) {
     if (outboxes != null) {

@@ -5,7 +5,6 @@ import io.regionfs.meta.ReadReports;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.LockCommands;
-import io.regionfs.metaserver.state.LockRights;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
@@ -13,8 +12,6 @@ import io.regionfs.model.HeapLimit;
 import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
-import io.regionfs.proto.FileLock;
-import io.regionfs.proto.LockRight;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.RecentOpen;
 import io.regionfs.proto.Reply;
@@ -51,6 +48,7 @@ final class LeaderState {
   private final AbsentHolders absent;
   private final Evictions evictions;
   private final AcquisitionPolicy acquisitions;
+  private final LeaderLocks locks;
   private final Replica replica;
   private final @Nullable OrphanReconciler reconciler;
 
@@ -74,6 +72,7 @@ final class LeaderState {
     this.acquisitions = new AcquisitionPolicy(replica, term::now, options.sharedPause());
     this.delegations =
         new DelegationRecalls(term, replica, this::recallDirectories, acquisitions::returned);
+    this.locks = new LeaderLocks(term, replica, proposals, delegations, admission, nodes);
     this.journals = new JournalRecalls(term, replica, proposals, nodes);
     this.exports = new EndedExports(term, replica, proposals, delegations);
     this.allowances = new AllowanceRecalls(term, replica, nodes);
@@ -146,6 +145,10 @@ final class LeaderState {
     return caches;
   }
 
+  LeaderLocks locks() {
+    return locks;
+  }
+
   Evictions evictions() {
     return evictions;
   }
@@ -187,7 +190,8 @@ final class LeaderState {
     return switch (operation.getOperationCase()) {
       case ACQUIRE -> CompletableFuture.completedFuture(acquisitions.refusalOfTree());
       case ACQUIRE_INODES -> answeredOr(request, this::acquire);
-      case TAKE_LOCK_RIGHT -> answeredOr(request, this::takeLockRight);
+      case TAKE_LOCK_RIGHT ->
+          answeredOr(request, asked -> CompletableFuture.completedFuture(LockCommands.DENIED));
       case END_EXPORT ->
           exports
               .recallNamesOf(operation.getEndExport())
@@ -306,7 +310,13 @@ final class LeaderState {
         .thenCompose(sent -> allowances.measured(request, operation))
         .thenCompose(
             measured ->
-                caches.guard(request, operation, () -> proposeUnlessReplaced(request, measured)))
+                caches.guard(
+                    request,
+                    operation,
+                    () ->
+                        locks
+                            .logged()
+                            .propose(measured, judged -> proposeUnlessReplaced(request, judged))))
         .thenCompose(
             reply -> {
               if (waitsForReturn(reply)) {
@@ -374,18 +384,6 @@ final class LeaderState {
     return known != null ? CompletableFuture.completedFuture(known) : decision.apply(request);
   }
 
-  private CompletableFuture<Reply> takeLockRight(Request request) {
-    LockRight right = request.getOperation().getTakeLockRight();
-    boolean free =
-        caches.canRecall()
-            && !admission.isShort()
-            && !acquisitions.isShared(LockRights.key(right.getInode()), right.getNode())
-            && replica.<Boolean>read(names -> names.locks().isUnlocked(right.getInode()));
-    return free
-        ? propose(request, request.getOperation())
-        : CompletableFuture.completedFuture(LockCommands.DENIED);
-  }
-
   private CompletableFuture<Reply> acquire(Request request) {
     AcquireInodes sent = request.getOperation().getAcquireInodes();
     AcquireInodes asked =
@@ -432,9 +430,7 @@ final class LeaderState {
     opens.applied(command, reply);
     absent.applied(command.getOperation());
     evictions.applied(command, reply, changes);
-    for (FileLock granted : seen.granted()) {
-      caches.tell(granted.getNode(), outbox -> outbox.tellOfLock(granted));
-    }
+    locks.applied(command.getOperation(), reply, seen.granted());
     if (command.getOperation().hasDelegated()) {
       recallDirectoriesIfShort();
     }
@@ -462,5 +458,6 @@ final class LeaderState {
     clients.checkInvariants();
     caches.checkInvariants();
     delegations.checkInvariants();
+    locks.checkInvariants();
   }
 }

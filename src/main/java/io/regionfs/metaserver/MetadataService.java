@@ -134,6 +134,14 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
         "Leases on inodes",
         this,
         s -> s.ofLeader(leader -> leader.caches().leases()));
+    ServiceMetrics.gauge(
+        registry,
+        "locks",
+        "Locked ranges of files, and requests that wait for theirs",
+        this,
+        s ->
+            s.ofLeader(leader -> leader.locks().count())
+                + s.replica.<Integer>read(names -> names.locks().total()));
   }
 
   /** 0 if this replica does not lead. */

@@ -146,7 +146,10 @@ final class NodeAdmission {
   }
 
   private boolean hasLocks(Holder holder) {
-    return replica.read(namespace -> namespace.locks().isAnyOf(holder.node));
+    return replica.read(
+        namespace ->
+            namespace.inodes().lockMarks().all().anyMatch(mark -> mark.getNode() == holder.node)
+                || namespace.locks().isAnyOf(holder.node));
   }
 
   private List<Integer> othersWithMemory(Holder holder) {

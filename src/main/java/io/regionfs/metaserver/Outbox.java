@@ -1,21 +1,18 @@
 package io.regionfs.metaserver;
 
 import io.regionfs.metaserver.state.Replica;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.NewAccessTime;
 import io.regionfs.proto.Recall;
 import io.regionfs.proto.RecentOpen;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -25,15 +22,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * What the leader has to tell one node. One call is under way at a time, and carries all that is
- * due. Only granted locks go at once, in a call of their own: a recall may wait for the node's
- * kernel.
+ * due.
  *
  * <table>
  *   <caption>How long something is due</caption>
  *   <tr><td>the recall of leases<td>until the node has answered it
  *   <tr><td>new access times<td>until the node has answered, or its cache lease has ended
  *   <tr><td>the recall of delegated directories<td>for one call: {@link DelegationRecalls} asks again
- *   <tr><td>granted locks<td>for one call: it is a hint, and the node asks by itself
  * </table>
  *
  * <pre>
@@ -53,8 +48,6 @@ final class Outbox {
 
   /** So many fit a message. */
   private static final int MOST_TIMES = 500;
-
-  private static final int MOST_LOCKS = 100;
 
   /**
    * What the outboxes of a term share.
@@ -81,7 +74,6 @@ final class Outbox {
   private final Map<Long, Boolean> directories = new LinkedHashMap<>();
 
   private final Set<Long> accessed = new LinkedHashSet<>();
-  private final Queue<FileLock> locks = new ArrayDeque<>();
   private boolean sentTimesLast;
   private long pauseMillis = FIRST_PAUSE_MILLIS;
 
@@ -105,23 +97,6 @@ final class Outbox {
 
   void tellOfAccess(long inode) {
     accessed.add(inode);
-  }
-
-  void tellOfLock(FileLock granted) {
-    if (locks.isEmpty()) {
-      context.term.execute(this::sendLocks);
-    }
-    locks.add(granted);
-  }
-
-  private void sendLocks() {
-    while (!locks.isEmpty()) {
-      Recall.Builder message = Recall.newBuilder().setTerm(context.term.number());
-      while (!locks.isEmpty() && message.getGrantedCount() < MOST_LOCKS) {
-        message.addGranted(locks.remove());
-      }
-      var unused = call(message);
-    }
   }
 
   /** A node takes a message with access times for nothing else, so the two kinds take turns. */

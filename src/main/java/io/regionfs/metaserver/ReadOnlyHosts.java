@@ -32,6 +32,7 @@ final class ReadOnlyHosts {
     boolean permitted =
         switch (request.getCallCase()) {
           case PING, QUERY -> true;
+          case LOCKS -> isReadOnly(request.getNode());
           case OPERATION -> permits(request.getOperation());
           case MEMBERSHIP -> permits(request.getMembership());
           default -> false;

@@ -87,6 +87,7 @@ final class RequestRouter {
       case PING -> CompletableFuture.completedFuture(FixedReplies.DONE);
       case QUERY -> query(now, request);
       case OPERATION -> operation(now, request);
+      case LOCKS -> now.locks().onCall(request.getNode(), request.getLocks());
       case MEMBERSHIP -> membership(now, request, request.getMembership());
       default -> refuse(Errno.EINVAL, "not a call for the metadata service");
     };
@@ -107,11 +108,16 @@ final class RequestRouter {
           barrier.thenApply(passed -> now.members().space(request.getQuery().getSpaceAt()));
       case NODES -> barrier.thenApply(passed -> now.members().list());
       case EVICTING_DIRECTORIES -> barrier.thenApply(passed -> now.evictions().list());
-      case SERVICE -> barrier.thenApply(passed -> report());
+      case SERVICE -> barrier.thenApply(passed -> report(now));
       case FILE_COUNTS ->
           barrier
               .thenCompose(passed -> now.caches().answer(request))
               .thenApply(now.absent()::withTimes);
+      case CONFLICTING_LOCK ->
+          barrier
+              .thenCompose(passed -> now.caches().answer(request))
+              .thenCompose(
+                  inLog -> now.locks().conflicting(request.getQuery().getConflictingLock(), inLog));
       case QUOTAS -> barrier.thenApply(passed -> now.members().quotas(request.getQuery()));
       default -> barrier.thenCompose(passed -> now.caches().answer(request));
     };
@@ -125,6 +131,9 @@ final class RequestRouter {
       }
       case EVICT -> {
         return refuse(Errno.EINVAL, "files are evicted by the service");
+      }
+      case ADD_LOCK_MARK, END_LOCK_MARKS -> {
+        return refuse(Errno.EINVAL, "files are marked by the service");
       }
       case END_SESSIONS -> {
         return refuse(Errno.EINVAL, "sessions are ended by the service");
@@ -141,7 +150,10 @@ final class RequestRouter {
   private CompletableFuture<Reply> membership(
       LeaderState now, Request request, Membership membership) {
     return switch (membership.getMembershipCase()) {
-      case JOIN -> now.members().join(request);
+      case JOIN ->
+          now.members()
+              .join(request)
+              .thenApply(reply -> now.locks().logged().withPlaces(membership.getJoin(), reply));
       // The barrier prevents a replica that was deposed before the call from renewing a lease.
       case RENEW ->
           now.barrier()
@@ -152,13 +164,15 @@ final class RequestRouter {
     };
   }
 
-  private Reply report() {
+  private Reply report(LeaderState now) {
     ServiceReport.Builder report =
         ServiceReport.newBuilder()
             .setClusterId(NodeMembership.clusterId(options, replica))
             .setLeader(options.name())
             .setInodes(replica.read(namespace -> namespace.inodes().count()))
-            .setLocks(replica.read(namespace -> namespace.locks().total()))
+            .setLocks(
+                now.locks().count()
+                    + replica.<Long>read(namespace -> (long) namespace.locks().total()))
             .setCommands(commands)
             .setQueries(queries)
             .setUptimeSeconds(Duration.ofNanos(environment.nanos() - started).toSeconds());

@@ -9,6 +9,7 @@ import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.AdministrationReply;
 import io.regionfs.proto.Membership.MembershipCase;
+import io.regionfs.proto.Operation;
 import io.regionfs.proto.Operation.OperationCase;
 import io.regionfs.proto.Query.QueryCase;
 import io.regionfs.proto.Request;
@@ -81,12 +82,6 @@ final class ServiceMetrics {
     gauge(registry, "nodes", "Living nodes", replica, r -> r.read(ServiceMetrics::livingNodes));
     gauge(
         registry,
-        "locks",
-        "Locked ranges of files, and requests that wait for theirs",
-        replica,
-        r -> r.read(n -> (double) n.locks().total()));
-    gauge(
-        registry,
         "sessions",
         "Clients whose answers are kept",
         replica,
@@ -129,6 +124,7 @@ final class ServiceMetrics {
         switch (request.getCallCase()) {
           case QUERY -> queries.get(request.getQuery().getQueryCase());
           case OPERATION -> operations.get(request.getOperation().getOperationCase());
+          case LOCKS -> operations.get(Operation.OperationCase.LOCK);
           case MEMBERSHIP -> memberships.get(request.getMembership().getMembershipCase());
           default -> others;
         };

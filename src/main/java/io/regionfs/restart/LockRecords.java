@@ -13,14 +13,17 @@ import java.util.TreeMap;
 
 /**
  * The locks of this host's programs. A range is recorded after the metadata service has granted it,
- * and its record is removed before the service hears of its release. So a recorded range that the
- * service does not have was lost, and any other range there belongs to a request that the kernel
- * sends again. Requests that wait are recorded too, so that they keep their places. Safe for use by
- * many threads.
+ * and its record is removed before the service hears of its release. So the next process may claim
+ * all recorded ranges that are not marked as lost. Requests that wait are recorded too, so that
+ * they keep their places. Safe for use by many threads.
  */
 public final class LockRecords {
   private static final int FLOCK = 1;
   private static final int EXCLUSIVE = 2;
+  private static final int LOST = 4;
+
+  /** The last field of a request is its place. Up to 0.4.0 it was the process. */
+  private static final int PLACED = 8;
 
   private final RecordTable table;
   private final List<Integer> inherited;
@@ -34,8 +37,14 @@ public final class LockRecords {
 
   /**
    * @param handle of an open file through which the owner has taken a lock
+   * @param lost with the node's lease
    */
-  public record Lock(long handle, Owner owner, LockRanges.Range range, int pid) {}
+  public record Lock(long handle, Owner owner, LockRanges.Range range, int pid, boolean lost) {}
+
+  /**
+   * @param place in the leader's queue; 0: not known
+   */
+  public record Wait(Owner owner, LockRanges.Range range, long place) {}
 
   private static final class Held {
     final LockRanges ranges = new LockRanges();
@@ -45,6 +54,7 @@ public final class LockRecords {
     final TreeMap<Long, Map<Lock, Integer>> slots = new TreeMap<>();
 
     int pid;
+    boolean lost;
   }
 
   LockRecords(RecordTable table) {
@@ -67,11 +77,22 @@ public final class LockRecords {
         table.get(slot, 0),
         new Owner(new InodeId(table.get(slot, 1)), table.get(slot, 2), (flags & FLOCK) != 0),
         new LockRanges.Range(table.get(slot, 4), table.get(slot, 5), (flags & EXCLUSIVE) != 0),
-        (int) table.get(slot, 6));
+        (int) table.get(slot, 6),
+        (flags & LOST) != 0);
   }
 
-  private int write(Kind kind, Lock lock) {
-    long flags = (lock.owner.flock ? FLOCK : 0) | (lock.range.exclusive() ? EXCLUSIVE : 0);
+  private Wait readWait(int slot) {
+    Lock asked = read(slot);
+    return new Wait(
+        asked.owner, asked.range, (table.get(slot, 3) & PLACED) == 0 ? 0 : table.get(slot, 6));
+  }
+
+  private int write(Kind kind, Lock lock, long lastField) {
+    long flags =
+        (lock.owner.flock ? FLOCK : 0)
+            | (lock.range.exclusive() ? EXCLUSIVE : 0)
+            | (lock.lost ? LOST : 0)
+            | (kind == Kind.LOCK_WAIT ? PLACED : 0);
     return table.add(
         kind,
         lock.handle,
@@ -80,7 +101,7 @@ public final class LockRecords {
         flags,
         lock.range.first(),
         lock.range.last(),
-        lock.pid);
+        lastField);
   }
 
   /** The inherited locks have been taken again. */
@@ -90,8 +111,8 @@ public final class LockRecords {
   }
 
   /** The requests for which an earlier process was waiting. */
-  public synchronized List<Lock> inheritedWaits() {
-    return inheritedWaits.stream().map(this::read).toList();
+  public synchronized List<Wait> inheritedWaits() {
+    return inheritedWaits.stream().map(this::readWait).toList();
   }
 
   /** The kernel has sent the inherited requests again, or never will. */
@@ -101,8 +122,9 @@ public final class LockRecords {
   }
 
   /** A request begins to wait. Returns what removes its record. */
-  public Runnable waiting(Lock request) {
-    int slot = write(Kind.LOCK_WAIT, request);
+  public Runnable waiting(Wait request) {
+    int slot =
+        write(Kind.LOCK_WAIT, new Lock(0, request.owner, request.range, 0, false), request.place);
     return () -> table.remove(slot);
   }
 
@@ -111,11 +133,24 @@ public final class LockRecords {
     own.ranges.set(lock.range.first(), lock.range.last(), lock.range.exclusive());
     boolean newHandle = own.handles.add(lock.handle);
     own.pid = lock.pid;
+    own.lost |= lock.lost;
     rewrite(
         lock.owner,
         own,
         newHandle ? 0 : lock.range.first(),
         newHandle ? Long.MAX_VALUE : lock.range.last());
+  }
+
+  public synchronized boolean holdsAny(Owner owner) {
+    return held.containsKey(owner);
+  }
+
+  public synchronized void lost(Owner owner) {
+    Held own = held.get(owner);
+    if (own != null) {
+      own.lost = true;
+      rewrite(owner, own, 0, Long.MAX_VALUE);
+    }
   }
 
   public synchronized void releasing(Owner owner, long first, long last) {
@@ -144,9 +179,9 @@ public final class LockRecords {
     for (LockRanges.Range range : own.ranges.startingIn(from, to)) {
       Map<Lock, Integer> records = new HashMap<>();
       for (long handle : own.handles) {
-        Lock lock = new Lock(handle, owner, range, own.pid);
+        Lock lock = new Lock(handle, owner, range, own.pid, own.lost);
         Integer slot = outdated.remove(lock);
-        records.put(lock, slot != null ? slot : write(Kind.LOCK, lock));
+        records.put(lock, slot != null ? slot : write(Kind.LOCK, lock, lock.pid));
       }
       slots.put(range.first(), records);
     }

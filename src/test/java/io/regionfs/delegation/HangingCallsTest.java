@@ -7,7 +7,6 @@ import io.regionfs.meta.JournalBackups;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.proto.Create;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
@@ -131,10 +130,5 @@ class HangingCallsTest extends DelegationScript implements Service, JournalBacku
   @Override
   public boolean isLeaseHeld() {
     return real.isLeaseHeld();
-  }
-
-  @Override
-  public void granted(List<FileLock> locks) {
-    real.granted(locks);
   }
 }

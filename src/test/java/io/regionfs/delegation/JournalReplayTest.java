@@ -8,7 +8,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
@@ -51,9 +50,6 @@ class JournalReplayTest {
 
         @Override
         public void forget(List<InodeId> inodes) {}
-
-        @Override
-        public void granted(List<FileLock> locks) {}
       };
 
   /** Whoever does not write a journal later would otherwise send this one again at each start. */

@@ -112,7 +112,9 @@ class LocalWorkTest extends DelegationScript {
     names(other, directory);
     other.metadata().open(open, false);
     other.metadata().open(locked, false);
-    other.metadata().lock(locked, new io.regionfs.meta.Lock(1, true, true, 0, 9, 1), false, false);
+    other
+        .metadata()
+        .lock(locked, new io.regionfs.meta.Lock(1, true, true, 0, 9, 1), false, place -> {});
     other.metadata().link(linked, InodeId.ROOT, Name.of("outside"));
     assertWorksAlone(directory, directory);
 

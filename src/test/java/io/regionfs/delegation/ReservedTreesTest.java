@@ -84,7 +84,7 @@ class ReservedTreesTest extends DelegationScript {
         .isLessThan(Duration.ofSeconds(13));
     assertThat(modeOf(theirs)).isEqualTo(0600);
     other.metadata().open(theirs, false);
-    other.metadata().lock(theirs, new Lock(1, true, true, 0, 9, 1), false, false);
+    other.metadata().lock(theirs, new Lock(1, true, true, 0, 9, 1), false, place -> {});
     assertThatThrownBy(() -> names(other, own)).hasMessageContaining("EIO");
     cluster.startAgain(lost);
     assertThat(names(other, own)).containsExactly("first", "last");

@@ -99,7 +99,7 @@ class CachedLocksTest {
   @Test
   void hostsThatTakeTurnsDoNotPassTheRightAround() {
     List<Network.Call> returns =
-        cluster.network.record(call -> call.request().getOperation().hasReturnLockRight());
+        cluster.network.record(call -> call.request().getRecall().hasLockClaim());
     for (int i = 0; i < 100; i++) {
       try (OpenFile open = open(i % 2 == 0 ? locker : home, file)) {
         open.lock(lockOf(1), false);
@@ -160,8 +160,7 @@ class CachedLocksTest {
     try (OpenFile open = open(locker, file)) {
       open.lock(lockOf(1), true);
     }
-    Runnable deliver =
-        cluster.network.hold(call -> call.request().getOperation().hasReturnLockRight());
+    Runnable deliver = cluster.network.hold(call -> call.request().getRecall().hasLockClaim());
     home.process().execute(() -> open(home, file).lock(lockOf(2), true));
     cluster.pass(Duration.ofMillis(100));
     home.kill();

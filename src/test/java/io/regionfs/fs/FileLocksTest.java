@@ -178,13 +178,13 @@ class FileLocksTest {
     lostLeases.incrementAndGet();
   }
 
-  /** The second loss comes just after the request has opened the file again. */
+  /** The second loss comes just after the request was repeated. */
   @Test
   void aLockThatIsGrantedJustBeforeTheNodeJoinsAgainIsAskedForAgain() {
     Runnable twice =
         () -> {
           loseLease();
-          watched.trap.set(new Trap("open", true, this::loseLease));
+          watched.trap.set(new Trap("lock", true, this::loseLease));
         };
     watched.trap.set(new Trap("lock", true, twice));
     here.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);

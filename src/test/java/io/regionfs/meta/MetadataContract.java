@@ -751,39 +751,40 @@ public abstract class MetadataContract {
   @Test
   void aLockStandsAgainstThoseOfOtherNodes() {
     InodeId x = openByBoth("x");
-    a.metadata.lock(x, lockOn(1, true), false, false);
-    refused(Errno.EAGAIN, () -> b.metadata.lock(x, lockOn(1, false), false, false));
+    a.metadata.lock(x, lockOn(1, true), false, place -> {});
+    refused(Errno.EAGAIN, () -> b.metadata.lock(x, lockOn(1, false), false, place -> {}));
     assertThat(a.metadata.conflicting(x, lockOn(2, false))).isEqualTo(lockOn(1, true));
     assertThat(b.metadata.conflicting(x, lockOn(1, false)))
         .isEqualTo(new Lock(1, false, true, 10, 19, 0));
-    a.metadata.lock(x, lockOn(1, false), false, true);
-    b.metadata.lock(x, lockOn(1, false), false, false);
-    b.metadata.lock(x, new Lock(1, true, true, 0, Long.MAX_VALUE, 1), false, false);
+    a.metadata.lock(x, lockOn(1, false), false, place -> {});
+    b.metadata.lock(x, lockOn(1, false), false, place -> {});
+    b.metadata.lock(x, new Lock(1, true, true, 0, Long.MAX_VALUE, 1), false, place -> {});
     a.metadata.unlock(x, lockOn(1, false));
-    b.metadata.lock(x, lockOn(1, true), false, true);
-    b.metadata.endLocks(x, 1, false);
+    b.metadata.lock(x, lockOn(1, true), false, place -> {});
+    b.metadata.unlock(x, lockOn(1, false));
     assertThat(a.metadata.conflicting(x, lockOn(1, true))).isNull();
     refused(
         Errno.EAGAIN,
-        () -> a.metadata.lock(x, new Lock(9, true, false, 0, Long.MAX_VALUE, 1), false, false));
+        () ->
+            a.metadata.lock(x, new Lock(9, true, false, 0, Long.MAX_VALUE, 1), false, place -> {}));
   }
 
   @Test
   void whoWaitsForALockGetsItInTurn() throws Exception {
     InodeId x = openByBoth("x");
     InodeId y = openByBoth("y");
-    a.metadata.lock(x, lockOn(1, false), false, false);
-    b.metadata.lock(y, lockOn(1, true), false, false);
+    a.metadata.lock(x, lockOn(1, false), false, place -> {});
+    b.metadata.lock(y, lockOn(1, true), false, place -> {});
     CompletableFuture<Void> waiting =
-        CompletableFuture.runAsync(() -> b.metadata.lock(x, lockOn(1, true), true, false));
+        CompletableFuture.runAsync(() -> b.metadata.lock(x, lockOn(1, true), true, place -> {}));
     await("a turn", () -> !mayShare(x));
-    refused(Errno.EDEADLK, () -> a.metadata.lock(y, lockOn(1, true), true, false));
+    refused(Errno.EDEADLK, () -> a.metadata.lock(y, lockOn(1, true), true, place -> {}));
     assertThat(waiting).isNotDone();
     a.metadata.unlock(x, lockOn(1, false));
     waiting.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
-    refused(Errno.EAGAIN, () -> a.metadata.lock(x, lockOn(1, true), false, false));
+    refused(Errno.EAGAIN, () -> a.metadata.lock(x, lockOn(1, true), false, place -> {}));
     CompletableFuture<Void> another =
-        CompletableFuture.runAsync(() -> a.metadata.lock(x, lockOn(1, true), true, false));
+        CompletableFuture.runAsync(() -> a.metadata.lock(x, lockOn(1, true), true, place -> {}));
     b.close();
     another.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
   }
@@ -791,13 +792,13 @@ public abstract class MetadataContract {
   @Test
   void anInterruptedWaitLeavesNothing() throws Exception {
     InodeId x = openByBoth("x");
-    a.metadata.lock(x, lockOn(1, false), false, false);
+    a.metadata.lock(x, lockOn(1, false), false, place -> {});
     AtomicReference<Throwable> outcome = new AtomicReference<>();
     Thread waiting =
         new Thread(
             () -> {
               try {
-                b.metadata.lock(x, lockOn(1, true), true, false);
+                b.metadata.lock(x, lockOn(1, true), true, place -> {});
               } catch (FsException e) {
                 outcome.set(e);
               }
@@ -811,19 +812,19 @@ public abstract class MetadataContract {
         .isInstanceOfSatisfying(
             FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EINTR));
     assertThat(mayShare(x)).isTrue();
-    a.metadata.endLocks(x, 1, false);
+    a.metadata.unlock(x, lockOn(1, false));
     assertThat(a.metadata.conflicting(x, lockOn(1, true))).isNull();
   }
 
   /** Who shares what is held has to wait behind who waits. */
   private boolean mayShare(InodeId inode) {
     try {
-      a.metadata.lock(inode, lockOn(2, false), false, false);
+      a.metadata.lock(inode, lockOn(2, false), false, place -> {});
     } catch (FsException e) {
       assertThat(e.errno()).isEqualTo(Errno.EAGAIN);
       return false;
     }
-    a.metadata.endLocks(inode, 2, false);
+    a.metadata.unlock(inode, lockOn(2, false));
     return true;
   }
 }

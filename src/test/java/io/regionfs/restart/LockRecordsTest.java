@@ -24,7 +24,7 @@ class LockRecordsTest {
         } else {
           LockRanges.Range range = new LockRanges.Range(first, last, random.nextBoolean());
           held.set(first, last, range.exclusive());
-          records.taken(new LockRecords.Lock(7, owner, range, 100));
+          records.taken(new LockRecords.Lock(7, owner, range, 100, false));
         }
         assertThat(
                 new LockRecords(table).inherited().stream().map(LockRecords.Lock::range).toList())

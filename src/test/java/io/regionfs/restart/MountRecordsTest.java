@@ -89,11 +89,14 @@ class MountRecordsTest {
   @Test
   void aLockThatIsBeingReleasedIsNotInherited() throws IOException {
     LockRecords.Owner owner = new LockRecords.Owner(FILE, 3, false);
-    records.locks().taken(new LockRecords.Lock(1, owner, new LockRanges.Range(0, 9, true), 5));
+    records
+        .locks()
+        .taken(new LockRecords.Lock(1, owner, new LockRanges.Range(0, 9, true), 5, false));
     records.locks().releasing(owner, 4, 20);
     crash();
     assertThat(records.locks().inherited())
-        .containsExactly(new LockRecords.Lock(1, owner, new LockRanges.Range(0, 3, true), 5));
+        .containsExactly(
+            new LockRecords.Lock(1, owner, new LockRanges.Range(0, 3, true), 5, false));
   }
 
   @Test

@@ -9,7 +9,7 @@ import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.proto.Operation;
+import io.regionfs.proto.Request;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -87,7 +87,9 @@ class KilledCallerTest extends WorstMoments {
     try (OpenFile own = open(caller, file);
         OpenFile other = open(home.node(), file)) {
       lock(other, LockRequest.Kind.SHARED);
-      killBeforeArrival(Operation::hasLock, () -> lock(own, LockRequest.Kind.SHARED));
+      killBeforeArrival(
+          request -> request.getLocks().getAwaited() != 0,
+          () -> lock(own, LockRequest.Kind.SHARED));
 
       assertThat(other.conflicting(new LockRequest(1, false, LockRequest.Kind.EXCLUSIVE, 0, 0, 1)))
           .isNull();
@@ -96,7 +98,8 @@ class KilledCallerTest extends WorstMoments {
 
   @Test
   void anOpenDoesNotArriveAfterItsClose() {
-    killBeforeArrival(command -> command.getOpen().getWrite(), () -> open(caller, file).close());
+    killBeforeArrival(
+        request -> request.getOperation().getOpen().getWrite(), () -> open(caller, file).close());
 
     assertThatSettles(file);
   }
@@ -116,11 +119,11 @@ class KilledCallerTest extends WorstMoments {
   }
 
   /** An earlier command waits too, so that later ones do not acknowledge the killed one. */
-  private void killBeforeArrival(Predicate<Operation> command, Runnable call) {
+  private void killBeforeArrival(Predicate<Request> command, Runnable call) {
     Runnable earlier = cluster.network.hold(one -> one.request().getOperation().hasCreate());
     var made = cluster.inBackground(() -> directory(caller));
     cluster.pass(Duration.ofMillis(100));
-    Runnable arrive = cluster.network.hold(one -> command.test(one.request().getOperation()));
+    Runnable arrive = cluster.network.hold(one -> command.test(one.request()));
     cutBeforeKill(call).run();
     cluster.pass(Duration.ofSeconds(3));
     arrive.run();

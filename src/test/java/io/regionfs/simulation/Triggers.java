@@ -31,7 +31,7 @@ final class Triggers {
           OperationCase.CREATE,
           OperationCase.RENAME,
           OperationCase.REMOVE,
-          OperationCase.LOCK,
+          Request.CallCase.LOCKS,
           OperationCase.DELEGATED);
 
   /** Gets the two hosts of a step, in an event of its own. */

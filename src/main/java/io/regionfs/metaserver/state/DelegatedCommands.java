@@ -179,6 +179,7 @@ final class DelegatedCommands {
     int locker = inodes.lockRights().holder(inode.id);
     return alone
         && known
+        && !inodes.lockMarks().hasOtherThan(node, inode.id)
         && (locker == 0 || locker == node)
         && inode.links > 0
         && !inodes.delegations().isDelegated(inode.id)
@@ -329,6 +330,11 @@ final class DelegatedCommands {
                 change ->
                     Footprint.of(inodes, change.getCommand().getOperation())
                         .forEach(inode -> add(held, inode)));
+      }
+      case ADD_LOCK_MARK -> {
+        if (delegations.holder(locked) != operation.getAddLockMark().getNode()) {
+          add(held, locked);
+        }
       }
       case OPEN_FILES -> {} // it leaves out what is delegated
       case SET_QUOTA -> {} // the leader recalls everything below the directory afterwards

@@ -7,7 +7,6 @@ import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DirectoryEntry;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Link;
 import io.regionfs.proto.Operation;
@@ -205,8 +204,7 @@ public final class DelegatedNamespace {
           !operation.getSetXattr().getName().equals(PlacementXattrs.REPLICAS)
               && !operation.getSetXattr().getName().equals(PlacementXattrs.STRIPE)
               && !EvictionRule.isChangedBy(operation);
-      case LOCK -> !namespace.locks().mayDeadlock(operation.getLock());
-      case REMOVE, SET_ATTRIBUTES, OPEN, CLOSE, CLOSE_FILES, SETTLE, CANCEL_LOCK, END_LOCKS -> true;
+      case REMOVE, SET_ATTRIBUTES, OPEN, CLOSE, CLOSE_FILES, SETTLE, ADD_LOCK_MARK -> true;
       default -> false;
     };
   }
@@ -313,11 +311,6 @@ public final class DelegatedNamespace {
     return reply;
   }
 
-  /** The waiting requests for locks that the last command granted. */
-  public List<FileLock> granted() {
-    return namespace.changes().granted();
-  }
-
   /** As {@link Footprint#wayUp}. */
   public List<Long> wayUp(long directory) {
     return Footprint.wayUp(inodes, directory);
@@ -363,7 +356,7 @@ public final class DelegatedNamespace {
       Inode inode = inodes.find(id);
       if (inode != null) {
         counted &= privateInodes.onLeaving(inode);
-        namespace.locks().endAll(inode, node);
+        inodes.lockMarks().endOfFile(id);
         namespace.nodes().closed(node, id);
         namespace.mutations().end();
         evicting.remove(id);

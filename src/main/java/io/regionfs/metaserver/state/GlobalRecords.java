@@ -48,6 +48,11 @@ final class GlobalRecords {
     for (LockRight right : namespace.inodes().lockRights().records()) {
       records.add(SnapshotRecord.newBuilder().setLockRight(right).build());
     }
+    namespace
+        .inodes()
+        .lockMarks()
+        .all()
+        .forEach(mark -> records.add(SnapshotRecord.newBuilder().setLockMark(mark).build()));
     Quotas quotas = namespace.inodes().quotas();
     for (Quota quota : quotas.all()) {
       records.add(SnapshotRecord.newBuilder().setQuota(quota.record()).build());
@@ -82,6 +87,7 @@ final class GlobalRecords {
       case MEMBER -> namespace.nodes().restore(record.getMember());
       case EXPORT -> namespace.inodes().exports().restore(record.getExport());
       case DELEGATIONS -> namespace.inodes().delegations().restore(record.getDelegations());
+      case LOCK_MARK -> namespace.inodes().lockMarks().add(record.getLockMark());
       case LOCK_RIGHT -> namespace.inodes().lockRights().add(record.getLockRight());
       case QUOTA -> namespace.inodes().quotas().add(new Quota(record.getQuota()));
       case ALLOWANCE -> namespace.inodes().quotas().allowances().restore(record.getAllowance());

@@ -1,6 +1,5 @@
 package io.regionfs.metaserver.state;
 
-import io.regionfs.meta.Metadata;
 import io.regionfs.model.LockRanges;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.LockKind;
@@ -14,9 +13,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The locks of one inode: the ranges that owners hold, and the waiting requests in the order in
- * which they are granted. {@link LockCommands} decides whether a request has to wait. Changed only
- * by commands.
+ * The logged locks of one inode: the ranges that owners hold, and the waiting requests in the order
+ * in which they are granted. {@link LockCommands} decides whether a request has to wait. Changed
+ * only by commands.
  */
 final class InodeLocks {
   /** Every owner in this map holds at least one range. */
@@ -121,15 +120,6 @@ final class InodeLocks {
     return another ? other.ranges.find(lock.getFirst(), lock.getLast(), !isExclusive(lock)) : null;
   }
 
-  /** Whether two requests of different owners cannot both be granted. */
-  static boolean conflict(FileLock one, FileLock other) {
-    return one.getFlock() == other.getFlock()
-        && (isExclusive(one) || isExclusive(other))
-        && one.getFirst() <= other.getLast()
-        && other.getFirst() <= one.getLast()
-        && !LockOwner.of(one).equals(LockOwner.of(other));
-  }
-
   /**
    * The waiting requests in the order in which they are granted. The caller may change the list.
    */
@@ -150,7 +140,7 @@ final class InodeLocks {
   /** The place that is kept for this request of an earlier process, or null. */
   @Nullable FileLock keptPlace(FileLock request) {
     for (FileLock wait : waiting) {
-      if (wait.getRequest() == Metadata.KEPT_PLACE && asksTheSame(wait, request)) {
+      if (wait.getRequest() == LockCommands.KEPT_PLACE && asksTheSame(wait, request)) {
         return wait;
       }
     }

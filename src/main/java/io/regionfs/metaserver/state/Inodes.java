@@ -34,6 +34,7 @@ public final class Inodes {
   private final LayoutTable layouts = new LayoutTable();
   private final Interner<Xattrs> sharedXattrs = new Interner<>();
   private final Interner<ByteString> sharedBytes = new Interner<>();
+  private final LockMarks lockMarks = new LockMarks();
   private final LockRights lockRights = new LockRights();
   private final Exports exports = new Exports();
   private final NavigableSet<Long> evicting = new TreeSet<>();
@@ -75,6 +76,10 @@ public final class Inodes {
 
   public Delegations delegations() {
     return delegations;
+  }
+
+  public LockMarks lockMarks() {
+    return lockMarks;
   }
 
   public LockRights lockRights() {
@@ -363,6 +368,7 @@ public final class Inodes {
       removed.add(inode.id);
     }
     exports.remove(inode.id);
+    lockMarks.endOfFile(inode.id);
     lockRights.remove(inode.id);
     evicting.remove(inode.id);
     caches.remove(inode.id);

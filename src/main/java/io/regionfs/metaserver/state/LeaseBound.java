@@ -15,7 +15,7 @@ public final class LeaseBound {
   public static boolean is(Operation operation) {
     return switch (operation.getOperationCase()) {
       case OPEN -> !operation.getOpen().getWrite();
-      case CLOSE, CLOSE_FILES, LOCK, CANCEL_LOCK, END_LOCKS -> true;
+      case CLOSE, CLOSE_FILES, ADD_LOCK_MARK, LOCK, CANCEL_LOCK, END_LOCKS -> true;
       default -> false;
     };
   }

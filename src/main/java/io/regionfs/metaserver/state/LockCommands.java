@@ -1,24 +1,28 @@
 package io.regionfs.metaserver.state;
 
-import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.EndLocks;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.LockKind;
+import io.regionfs.proto.LockMark;
 import io.regionfs.proto.LockReply;
 import io.regionfs.proto.LockRight;
 import io.regionfs.proto.LockState;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.Resumed;
+import io.regionfs.proto.Resumption;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Locks of files as defined by flock(2) and fcntl(2), for the owners at all nodes. A node can lock
- * only inodes that it has open. When its open ends, so do its locks.
+ * Only for logs and nodes up to 0.4.0, with {@link InodeLocks}, {@link WaitForGraph} and {@link
+ * LockRights}: locks that are commands. A node can lock only inodes that it has open. When its open
+ * ends, so do its locks.
  *
  * <p>Waiting requests are granted in the order in which they came:
  *
@@ -41,6 +45,9 @@ public final class LockCommands {
 
   /** The largest number of ranges and requests of all inodes. */
   static final int MOST = 1_000_000;
+
+  /** The number of a request of an earlier process that has not been made again yet. */
+  static final long KEPT_PLACE = Long.MAX_VALUE;
 
   private static final Reply GRANTED = reply(LockState.LOCK_STATE_GRANTED);
   private static final Reply WAITING = reply(LockState.LOCK_STATE_WAITING);
@@ -75,27 +82,82 @@ public final class LockCommands {
   }
 
   private boolean hasAny(long id, int node) {
-    Inode inode = inodes.find(id);
-    Opens opens = inode == null ? null : inode.opens;
-    InodeLocks locks = opens == null ? null : opens.locks();
+    InodeLocks locks = locksOf(id);
     return locks != null && !locks.ownersOf(node).isEmpty();
   }
 
-  /** Whether the request may have to wait for an owner that waits in another file. */
-  boolean mayDeadlock(FileLock lock) {
-    Inode inode = inodes.find(lock.getInode());
-    InodeLocks locks = inode == null || inode.opens == null ? null : inode.opens.locks();
-    return lock.getRequest() != 0
-        && !lock.getFlock()
-        && locks != null
-        && locks.conflicting(lock) != null;
+  private @Nullable InodeLocks locksOf(long id) {
+    Inode inode = total == 0 ? null : inodes.find(id);
+    return inode == null || inode.opens == null ? null : inode.opens.locks();
+  }
+
+  /** The locks of a file, and then its waiting requests. */
+  public List<FileLock> of(long id) {
+    InodeLocks locks = locksOf(id);
+    return locks == null
+        ? List.of()
+        : Stream.concat(locks.record(id).getHeldList().stream(), locks.waiting().stream()).toList();
+  }
+
+  /** Whether the request is granted or queued already. */
+  public boolean has(FileLock lock) {
+    InodeLocks locks = locksOf(lock.getInode());
+    return locks != null
+        && (locks.covers(lock)
+            || locks.waiting(LockOwner.of(lock), lock.getRequest()) != null
+            || locks.keptPlace(lock) != null);
+  }
+
+  public List<LockOwner> awaitedBy(LockOwner owner) {
+    return waitForGraph.awaitedBy(owner);
+  }
+
+  public static boolean asksForLock(Operation operation) {
+    return operation.hasLock() && operation.getLock().getKind() != LockKind.LOCK_KIND_UNLOCK;
+  }
+
+  /** Whether the leader has checked a request against other marks than the file has now. */
+  boolean needsNewVerdict(Operation operation) {
+    FileLock lock = operation.getLock();
+    return asksForLock(operation)
+        && !lock.getBlocked()
+        && !has(lock)
+        && lock.getMarks() != inodes.lockMarks().fingerprint(lock.getInode());
+  }
+
+  /**
+   * Turns the locks that an upgraded node has kept into marks. All requests in these files leave
+   * the log, which could not tell any more when to grant them.
+   */
+  void handOver(int node, Resumption kept, Resumed.Builder resumed) {
+    for (long id :
+        Stream.concat(kept.getLocksList().stream(), kept.getWaitsList().stream())
+            .map(FileLock::getInode)
+            .distinct()
+            .toList()) {
+      InodeLocks locks = locksOf(id);
+      if (locks == null || locks.ownersOf(node).isEmpty()) {
+        continue;
+      }
+      Inode inode = inodes.get(id);
+      List<FileLock> waits = List.copyOf(locks.waiting());
+      waits.forEach(
+          wait -> resumed.addWaits(wait.toBuilder().setPlace(resumed.getWaitsCount() + 1L)));
+      change(
+          inode,
+          Objects.requireNonNull(inode.opens),
+          locks,
+          () -> waits.forEach(wait -> withdraw(locks, wait)));
+      endAll(inode, node);
+      inodes.lockMarks().add(LockMark.newBuilder().setInode(id).setNode(node).setNumber(1).build());
+    }
   }
 
   /**
    * Whether the file exists, and has neither locks nor a holder of its {@linkplain LockRights
    * right}.
    */
-  public boolean isUnlocked(long id) {
+  private boolean isUnlocked(long id) {
     Inode inode = inodes.find(id);
     return inode != null
         && (inode.opens == null || inode.opens.locks() == null)
@@ -138,8 +200,15 @@ public final class LockCommands {
           Errno.ESTALE, "node " + lock.getNode() + " has not opened inode " + inode.id);
     }
     InodeLocks locks = opens.locks();
+    if (lock.getBlocked()) {
+      return lock.getRequest() == 0 ? DENIED : WAITING;
+    }
     if (lock.getKind() != LockKind.LOCK_KIND_UNLOCK) {
-      return acquire(inode, opens, locks == null ? new InodeLocks() : locks, lock);
+      return acquire(
+          inode,
+          opens,
+          locks == null ? new InodeLocks() : locks,
+          lock.toBuilder().clearMarks().build());
     }
     if (locks != null) {
       LockOwner owner = LockOwner.of(lock);
@@ -224,7 +293,7 @@ public final class LockCommands {
       if (earlier.equals(lock)) {
         break;
       }
-      if (InodeLocks.conflict(earlier, lock)
+      if (LockOwner.conflict(earlier, lock)
           && !waitForGraph.reaches(LockOwner.of(earlier), LockOwner.of(lock))) {
         return false;
       }
@@ -248,7 +317,7 @@ public final class LockCommands {
     Iterator<FileLock> turns = locks.waiting().iterator();
     while (turns.hasNext()) {
       FileLock next = turns.next();
-      if (next.getRequest() != Metadata.KEPT_PLACE
+      if (next.getRequest() != KEPT_PLACE
           && locks.conflicting(next) == null
           && isItsTurn(locks, next)) {
         turns.remove();
@@ -273,7 +342,7 @@ public final class LockCommands {
       return DENIED;
     }
     FileLock numbered =
-        lock.getRequest() == Metadata.KEPT_PLACE
+        lock.getRequest() == KEPT_PLACE
             ? null
             : locks.waiting(LockOwner.of(lock), lock.getRequest());
     FileLock wait = numbered != null ? numbered : locks.keptPlace(lock);
@@ -398,7 +467,7 @@ public final class LockCommands {
   private void keepPlace(InodeLocks locks, FileLock wait, List<FileLock> repeated) {
     if (repeated.stream().noneMatch(request -> InodeLocks.asksTheSame(request, wait))) {
       withdraw(locks, wait);
-    } else if (wait.getRequest() != Metadata.KEPT_PLACE) {
+    } else if (wait.getRequest() != KEPT_PLACE) {
       if (locks.keptPlace(wait) == null) {
         replace(locks, wait, asPlace(wait));
       } else {
@@ -417,6 +486,6 @@ public final class LockCommands {
   }
 
   private static FileLock asPlace(FileLock request) {
-    return request.toBuilder().setRequest(Metadata.KEPT_PLACE).build();
+    return request.toBuilder().setRequest(KEPT_PLACE).build();
   }
 }

@@ -9,9 +9,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files whose locks a node grants by itself. The service has no lock of such a file, and each
- * command or query about its locks waits until the node has returned the right, with the locks that
- * are held. A right ends as locks do: with its node's membership or process.
+ * The files whose locks a node of 0.4.0 grants by itself. The service has no lock of such a file,
+ * and each command or query about its locks waits until the node has returned the right, with the
+ * locks that are held. A right ends as locks do: with its node's membership or process.
  */
 public final class LockRights {
   private final TreeMap<Long, LockRight> byInode = new TreeMap<>();
@@ -22,9 +22,9 @@ public final class LockRights {
   }
 
   /** The file about whose locks a command is; 0: none. */
-  public static long lockedBy(Operation operation) {
+  static long lockedBy(Operation operation) {
     return switch (operation.getOperationCase()) {
-      case LOCK, CANCEL_LOCK, END_LOCKS -> NamedInodes.of(operation).get(0);
+      case LOCK, CANCEL_LOCK, END_LOCKS, ADD_LOCK_MARK -> NamedInodes.of(operation).get(0);
       default -> 0;
     };
   }

@@ -30,6 +30,8 @@ public final class NamedInodes {
       case CLOSE_FILES ->
           operation.getCloseFiles().getClosesList().stream().map(Close::getInode).toList();
       case SETTLE -> List.of(operation.getSettle().getInode());
+      case ADD_LOCK_MARK -> List.of(operation.getAddLockMark().getInode());
+      case END_LOCK_MARKS -> List.of(); // it spares the later marks of a journal
       case LOCK -> List.of(operation.getLock().getInode());
       case CANCEL_LOCK -> List.of(operation.getCancelLock().getInode());
       case END_LOCKS -> List.of(operation.getEndLocks().getInode());

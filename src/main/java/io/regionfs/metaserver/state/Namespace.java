@@ -20,9 +20,12 @@ import io.regionfs.proto.EndSessions;
 import io.regionfs.proto.ExpireNode;
 import io.regionfs.proto.Found;
 import io.regionfs.proto.JoinReply;
+import io.regionfs.proto.LockMark;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.Resumed;
+import io.regionfs.proto.Resumption;
 import io.regionfs.proto.SnapshotHeader;
 import java.util.ArrayList;
 import java.util.List;
@@ -118,6 +121,10 @@ public final class Namespace {
     if (!held.isEmpty()) {
       return FixedReplies.delegated(held);
     }
+    if (locks.needsNewVerdict(command.getOperation())) {
+      return FixedReplies.delegated(
+          List.of(LockRights.key(command.getOperation().getLock().getInode())));
+    }
     commands++;
     Stamp now =
         new Stamp(Messages.nanos(command.getStamp()), command.getRevision()).after(lastStamp);
@@ -178,6 +185,11 @@ public final class Namespace {
       case OPEN_FILES -> sessions.open(operation.getOpenFiles());
       case CLOSE -> sessions.close(operation.getClose(), now);
       case CLOSE_FILES -> sessions.close(operation.getCloseFiles(), now);
+      case ADD_LOCK_MARK -> addLockMark(operation.getAddLockMark());
+      case END_LOCK_MARKS -> {
+        operation.getEndLockMarks().getMarksList().forEach(inodes.lockMarks()::end);
+        yield FixedReplies.DONE;
+      }
       case LOCK, CANCEL_LOCK, END_LOCKS -> locks.run(operation);
       case TAKE_LOCK_RIGHT -> locks.take(operation.getTakeLockRight());
       case RETURN_LOCK_RIGHT -> sessions.takeBack(operation.getReturnLockRight());
@@ -223,11 +235,31 @@ public final class Namespace {
     Nodes.Member member = nodes.add(node.toBuilder().clearResumption().build(), now);
     JoinReply.Builder joined = JoinReply.newBuilder().setNode(member.id());
     if (node.hasResumption()) {
-      joined.setResumed(sessions.resume(member, node.getResumption()));
+      joined.setResumed(resume(member, node.getResumption()));
     } else {
       sessions.endAll(member.id());
     }
     return Reply.newBuilder().setJoined(joined).build();
+  }
+
+  private Resumed resume(Nodes.Member member, Resumption kept) {
+    Resumed logged = sessions.resume(member, kept);
+    if (!kept.getClaimsLocks()) {
+      inodes.lockMarks().endOfNode(member.id());
+      return logged;
+    }
+    Resumed.Builder resumed = inodes.lockMarks().resume(member.id(), kept, logged);
+    locks.handOver(member.id(), kept, resumed);
+    return resumed.build();
+  }
+
+  private Reply addLockMark(LockMark mark) {
+    sessions.checkMember(mark.getNode());
+    if (isGone(mark.getInode())) {
+      throw new RefusedException(Errno.ESTALE, "inode " + mark.getInode() + " has ended");
+    }
+    inodes.lockMarks().add(mark);
+    return FixedReplies.DONE;
   }
 
   /** Whether a living host has still to send the journal of a node. */
@@ -426,6 +458,7 @@ public final class Namespace {
     inodes.delegations().addTo(print);
     inodes.quotas().addTo(print);
     inodes.lockRights().addTo(print);
+    inodes.lockMarks().addTo(print);
     return print.value();
   }
 
@@ -515,6 +548,7 @@ public final class Namespace {
 
   /** Asserts what holds between any two commands. It reads the whole state. */
   public void checkInvariants() {
+    inodes.lockMarks().checkInvariants(inodes, nodes);
     inodes.delegations().checkInvariants(inodes);
     inodes.quotas().allowances().checkInvariants(inodes);
     inodes.quotas().hosts().checkInvariants(inodes.delegations());

@@ -217,6 +217,7 @@ final class Sessions {
 
   /** Ends all opens and locks of a node. Its write sessions become {@link LapsedWrites}. */
   void endAll(int node) {
+    inodes.lockMarks().endOfNode(node);
     inodes.lockRights().of(node).forEach(inodes.lockRights()::remove);
     List<Long> opened = nodes.forgetOpens(node);
     for (long id : opened) {

@@ -11,9 +11,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * The wait-for graph of lock owners, over all inodes. An owner waits for the owners of conflicting
- * locks, and for the owners of conflicting requests that came earlier. The graph is derived from
- * the locks of the inodes, so it is not part of the state that replicas compare.
+ * The wait-for graph of the owners of logged locks, over all inodes. An owner waits for the owners
+ * of conflicting locks, and for the owners of conflicting requests that came earlier. The graph is
+ * derived from the locks of the inodes, so it is not part of the state that replicas compare.
  */
 final class WaitForGraph {
   private final Map<LockOwner, List<Wait>> waits = new HashMap<>();
@@ -45,18 +45,22 @@ final class WaitForGraph {
     seen.add(from);
     open.add(from);
     while (!open.isEmpty()) {
-      for (Wait wait : waits.getOrDefault(open.remove(), List.of())) {
-        for (LockOwner next : obstacles(wait)) {
-          if (next.equals(to)) {
-            return true;
-          }
-          if (seen.add(next)) {
-            open.add(next);
-          }
+      for (LockOwner next : awaitedBy(open.remove())) {
+        if (next.equals(to)) {
+          return true;
+        }
+        if (seen.add(next)) {
+          open.add(next);
         }
       }
     }
     return false;
+  }
+
+  List<LockOwner> awaitedBy(LockOwner owner) {
+    return waits.getOrDefault(owner, List.of()).stream()
+        .flatMap(wait -> obstacles(wait).stream())
+        .toList();
   }
 
   private static List<LockOwner> obstacles(Wait wait) {
@@ -66,7 +70,7 @@ final class WaitForGraph {
       if (earlier.equals(wait.request)) {
         break;
       }
-      if (InodeLocks.conflict(earlier, wait.request)) {
+      if (LockOwner.conflict(earlier, wait.request)) {
         owners.add(LockOwner.of(earlier));
       }
     }

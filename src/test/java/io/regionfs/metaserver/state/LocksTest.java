@@ -10,7 +10,6 @@ import static io.regionfs.proto.LockState.LOCK_STATE_GRANTED;
 import static io.regionfs.proto.LockState.LOCK_STATE_WAITING;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.FileLock;
@@ -139,7 +138,7 @@ class LocksTest {
     lock(1, LOCK_KIND_UNLOCK, 0, 9, 0);
     assertThat(locks.granted()).isEmpty();
 
-    assertThat(locks.cancel(wait.setRequest(Metadata.KEPT_PLACE))).isEqualTo(LOCK_STATE_DENIED);
+    assertThat(locks.cancel(wait.setRequest(LockCommands.KEPT_PLACE))).isEqualTo(LOCK_STATE_DENIED);
 
     assertThat(locks.granted()).containsExactly(6L);
   }
