@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * An address for each host, and the device. RDMA devices and the software device cannot talk to
@@ -24,10 +25,13 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
       Comparator.comparing((HostAddress one) -> !one.primary())
           .thenComparing(one -> one.ip().contains(":"))
           .thenComparingInt(one -> -one.megabits());
+  private static final Comparator<HostAddress> FASTEST_FIRST =
+      Comparator.comparingInt((HostAddress one) -> -one.megabits()).thenComparing(BEST_FIRST);
 
   /**
-   * The choices to try, best first: RDMA before TCP; for each, the networks that all hosts are in,
-   * fastest first, and then each host's primary address, for hosts with routers between them.
+   * The choices to try, best first: RDMA before TCP; for each, the networks that all hosts are in
+   * and, for hosts with routers between them, each host's fastest address, fastest first; and then
+   * each host's primary address.
    */
   static List<NetworkChoice> candidates(Map<String, List<HostAddress>> hosts, Wish wish) {
     Map<String, Long> owners =
@@ -50,21 +54,34 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
       Map<String, List<HostAddress>> hosts, Predicate<HostAddress> usable, boolean rdma) {
     List<NetworkChoice> all = new ArrayList<>();
     for (HostAddress own : hosts.values().iterator().next().stream().sorted(BEST_FIRST).toList()) {
-      of(hosts, usable.and(one -> one.network().equals(own.network())), rdma).ifPresent(all::add);
+      of(hosts, usable.and(one -> one.network().equals(own.network())), BEST_FIRST, rdma)
+          .ifPresent(all::add);
     }
     if (hosts.size() > 1) { // one host alone cannot tell a fast network from a private one
+      int known =
+          Stream.concat(all.stream(), of(hosts, usable, BEST_FIRST, rdma).stream())
+              .mapToInt(NetworkChoice::megabits)
+              .max()
+              .orElse(0);
+      of(hosts, usable, FASTEST_FIRST, rdma)
+          .filter(routed -> routed.megabits() > known)
+          .ifPresent(all::add);
+      of(hosts, usable, BEST_FIRST, rdma).ifPresent(all::add);
       all.sort(Comparator.comparingInt(choice -> -choice.megabits()));
     }
-    of(hosts, usable, rdma).ifPresent(all::add);
+    of(hosts, usable, BEST_FIRST, rdma).ifPresent(all::add);
     return all;
   }
 
   private static Optional<NetworkChoice> of(
-      Map<String, List<HostAddress>> hosts, Predicate<HostAddress> usable, boolean rdma) {
+      Map<String, List<HostAddress>> hosts,
+      Predicate<HostAddress> usable,
+      Comparator<HostAddress> order,
+      boolean rdma) {
     Map<String, HostAddress> chosen = new LinkedHashMap<>();
     hosts.forEach(
         (host, all) ->
-            all.stream().filter(usable).min(BEST_FIRST).ifPresent(one -> chosen.put(host, one)));
+            all.stream().filter(usable).min(order).ifPresent(one -> chosen.put(host, one)));
     return chosen.size() == hosts.size()
         ? Optional.of(new NetworkChoice(chosen, rdma))
         : Optional.empty();
@@ -76,6 +93,15 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
 
   String ipOf(String host) {
     return Objects.requireNonNull(addresses.get(host)).ip();
+  }
+
+  /** Tells the user why this choice, the first that works, is taken. */
+  String reason() {
+    return "using %s%s: the fastest network on which %s"
+        .formatted(
+            networks(),
+            megabits() == 0 ? "" : " (" + megabits() + " Mbit/s)",
+            rdma ? "RDMA reads succeed" : "all hosts connect by TCP");
   }
 
   /** For display. */

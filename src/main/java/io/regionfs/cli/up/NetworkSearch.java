@@ -29,20 +29,24 @@ record NetworkSearch(Agents agents, UpOptions options, Optional<ClusterPlan> run
             .map(plan -> plan.network().rdma() ? Wish.VERBS : Wish.SOFT)
             .orElse(options.fabric());
     Map<String, String> failures = Map.of();
-    for (NetworkChoice choice : NetworkChoice.candidates(usable(hosts, wish), wish)) {
+    List<NetworkChoice> choices = NetworkChoice.candidates(usable(hosts, wish), wish);
+    for (NetworkChoice choice : choices) {
       String token = UUID.randomUUID().toString();
       Map<String, AgentCall.Ports> ports =
           agents.all(
               "choosing ports",
               hosts.keySet(),
               AgentCall.LISTEN,
-              host -> new AgentCall.Listen(choice.ipOf(host), token));
+              host -> new AgentCall.Listen(choice.ipOf(host), token, choice.rdma()));
       List<AgentCall.Peer> peers =
           ports.entrySet().stream()
               .map(
                   one ->
                       new AgentCall.Peer(
-                          one.getKey(), choice.ipOf(one.getKey()), one.getValue().node()))
+                          one.getKey(),
+                          choice.ipOf(one.getKey()),
+                          one.getValue().node(),
+                          one.getValue().token()))
               .toList();
       agents.reporter().say(failures); // why the last choice is given up
       failures =
@@ -54,6 +58,9 @@ record NetworkSearch(Agents agents, UpOptions options, Optional<ClusterPlan> run
                   host -> new AgentCall.Reach(token, peers))
               .failures();
       if (failures.isEmpty()) {
+        if (choices.size() > 1 && hosts.size() > 1) {
+          agents.reporter().say(choice.reason());
+        }
         return new Found(choice, ports);
       }
     }

@@ -60,4 +60,12 @@ class NetworkChoiceTest {
     assertThat(List.of("eth1", "10.0.3.0/24", "fd00::/8", "10.0.0.0/x"))
         .noneMatch(wanted -> NetworkChoice.matches(wanted, ethernet(2, 1)));
   }
+
+  @Test
+  void aFastRoutedNetworkComesBeforeASharedManagementNetwork() {
+    HostAddress a = new HostAddress("10.2.1.1", "10.2.1.0/31", "eth1", false, 400_000, false);
+    HostAddress b = new HostAddress("10.2.2.1", "10.2.2.0/31", "eth1", false, 400_000, false);
+    assertThat(choices(Wish.AUTO, List.of(ethernet(0, 1), a), List.of(ethernet(0, 2), b)))
+        .containsExactly("10.2.2.1", "10.0.0.2");
+  }
 }

@@ -75,7 +75,7 @@ public final class Agent {
         });
     answer(AgentCall.EXAMINE, none -> share().examine());
     answer(AgentCall.LISTEN, ports::listen);
-    perform(AgentCall.REACH, PortProbe::reach);
+    perform(AgentCall.REACH, ports::reach);
     answer(AgentCall.SECRET, none -> new AgentCall.Text(share().secret()));
     perform(
         AgentCall.JOIN,

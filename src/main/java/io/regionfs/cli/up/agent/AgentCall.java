@@ -190,17 +190,21 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * Asks for ports.
    *
    * @param token what the agent answers there
+   * @param rdma whether it lends the token for RDMA reads too
    */
-  public record Listen(String ip, String token) {}
+  public record Listen(String ip, String token, boolean rdma) {}
 
   /** The first ports of two free pairs. */
-  public record Ports(int node, int replica) {}
+  public record Ports(int node, int replica, @Nullable LentToken token) {}
+
+  /** Where an RDMA read finds the token. */
+  public record LentToken(int port, long address, int key) {}
 
   /** Asks to connect to other agents. */
   public record Reach(String token, List<Peer> peers) {}
 
   /** An agent that listens. */
-  public record Peer(String host, String ip, int port) {}
+  public record Peer(String host, String ip, int port, @Nullable LentToken token) {}
 
   /** Not to be logged. */
   public record Join(ClusterPlan plan, String secret) {}

@@ -3,6 +3,10 @@ package io.regionfs.cli.up.agent;
 import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.verbs.disni.FabricRequest;
+import io.regionfs.verbs.disni.FabricSelection;
+import io.regionfs.verbs.disni.Pinning;
+import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -12,6 +16,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Holds the ports of a host until its processes start. Other agents connect to them, so a firewall
@@ -24,6 +29,7 @@ final class PortProbe {
 
   private final List<ServerSocket> sockets = new ArrayList<>();
   private final List<Thread> threads = new ArrayList<>();
+  private volatile @Nullable ReadProbe reads;
 
   /** Gives up the ports of an earlier call. */
   synchronized AgentCall.Ports listen(AgentCall.Listen request)
@@ -37,13 +43,26 @@ final class PortProbe {
         sockets.add(socket);
         threads.add(DaemonThreads.start(() -> answer(socket, request.token()), "port-probe"));
         if (sockets.size() == 2) {
-          return new AgentCall.Ports(sockets.get(0).getLocalPort(), port);
+          return new AgentCall.Ports(
+              sockets.get(0).getLocalPort(),
+              port,
+              request.rdma() ? lend(address, port + 1, request) : null);
         }
       }
     }
     throw new CommandException(
         "no free ports at %s from %d on: choose another --network"
             .formatted(request.ip(), Addresses.DEFAULT_PORT));
+  }
+
+  private AgentCall.LentToken lend(InetAddress address, int port, AgentCall.Listen request)
+      throws IOException {
+    FabricRequest verbs = new FabricRequest(FabricRequest.Wish.VERBS, null, Pinning.ALWAYS);
+    ReadProbe made =
+        new ReadProbe(
+            FabricSelection.choose(verbs, address, SoftDeviceOptions.defaults()), port, request);
+    reads = made;
+    return made.lent();
   }
 
   private static void answer(ServerSocket socket, String token) {
@@ -61,7 +80,15 @@ final class PortProbe {
   /**
    * @throws CommandException naming the first peer that does not answer
    */
-  static void reach(AgentCall.Reach request) {
+  void reach(AgentCall.Reach request) throws InterruptedException {
+    connect(request);
+    ReadProbe probe = reads;
+    if (probe != null) {
+      probe.read(request.peers());
+    }
+  }
+
+  private static void connect(AgentCall.Reach request) {
     byte[] token = request.token().getBytes(StandardCharsets.UTF_8);
     for (AgentCall.Peer peer : request.peers()) {
       try (Socket socket = new Socket()) {
@@ -85,6 +112,11 @@ final class PortProbe {
 
   /** A port is free only when the thread that accepts at it has noticed. */
   synchronized void release() throws IOException, InterruptedException {
+    ReadProbe probe = reads;
+    reads = null;
+    if (probe != null) {
+      probe.close();
+    }
     for (ServerSocket socket : sockets) {
       socket.close();
     }
