@@ -186,7 +186,7 @@ DISNI(void, listen)(JNIEnv *env, jobject self, jlong handle, jint backlog) {
     if (!identifier) {
         return;
     }
-    if (api.rdma_listen(identifier->id, backlog) != 0) {
+    if (apply_traffic_class(env, identifier->id) && api.rdma_listen(identifier->id, backlog) != 0) {
         throw_errno(env, "rdma_listen", errno, NULL);
     }
     done(handle);
@@ -228,7 +228,7 @@ DISNI(void, resolveRoute)(JNIEnv *env, jobject self, jlong handle, jint timeout_
         return;
     }
     limit_ack_timeout(identifier->id); /* before: the request tells the peer's device the same time */
-    if (api.rdma_resolve_route(identifier->id, timeout_millis) != 0) {
+    if (apply_traffic_class(env, identifier->id) && api.rdma_resolve_route(identifier->id, timeout_millis) != 0) {
         throw_errno(env, "rdma_resolve_route", errno, NULL);
     }
     done(handle);

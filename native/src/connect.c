@@ -1,5 +1,6 @@
 /* Queue pairs of identifiers; connecting, accepting and disconnecting. */
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -32,6 +33,7 @@ static int create_queue_pair(struct rdma_cm_id *id, struct ibv_pd *domain, const
         struct ibv_qp_init_attr attributes = *wanted; /* the call writes into it */
         attributes.cap.max_send_sge = attributes.cap.max_recv_sge = pieces;
         if (api.rdma_create_qp(id, domain, &attributes) == 0) {
+            id->qp->qp_context = (void *)(uintptr_t)attributes.cap.max_inline_data; /* for inlineBytes */
             return 0;
         }
         int error = errno ? errno : EIO;
@@ -103,6 +105,17 @@ DISNI(jlong, createQP)
     return made;
 }
 
+OURS(jint, inlineBytes)(JNIEnv *env, jclass self, jlong handle) {
+    (void)self;
+    struct ibv_qp *queue_pair = use(env, handle, QUEUE_PAIR, "max_inline_data");
+    if (!queue_pair) {
+        return -1;
+    }
+    jint bytes = (jint)(uintptr_t)queue_pair->qp_context;
+    done(handle);
+    return bytes;
+}
+
 /* An offer of 0 is that of a peer whose transport does not tell. */
 static uint8_t depth(int device_limit, bool offered, uint8_t offer) {
     unsigned mine = least(counted(device_limit), MAX_DEPTH);
@@ -126,6 +139,25 @@ static bool parameters(JNIEnv *env, struct identifier *identifier, jint retries,
         .private_data = identifier->data_length ? identifier->data : NULL,
         .private_data_len = (uint8_t)identifier->data_length,
     };
+    return true;
+}
+
+/* Negative: the kernel's default. */
+static atomic_int traffic_class = -1;
+
+OURS(void, setTrafficClass)(JNIEnv *env, jclass self, jint value) {
+    (void)env;
+    (void)self;
+    atomic_store(&traffic_class, value);
+}
+
+bool apply_traffic_class(JNIEnv *env, struct rdma_cm_id *id) {
+    int wanted = atomic_load(&traffic_class);
+    uint8_t value = (uint8_t)wanted;
+    if (wanted >= 0 && api.rdma_set_option(id, RDMA_OPTION_ID, RDMA_OPTION_ID_TOS, &value, sizeof value) != 0) {
+        throw_errno(env, "rdma_set_option", errno, "the traffic class was refused: leave out --traffic-class");
+        return false;
+    }
     return true;
 }
 

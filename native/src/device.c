@@ -8,7 +8,7 @@
 OURS(jint, version)(JNIEnv *env, jclass self) {
     (void)env;
     (void)self;
-    return 4;
+    return 5;
 }
 
 OURS(jstring, deviceName)(JNIEnv *env, jclass self, jlong handle) {

@@ -66,6 +66,8 @@ struct api {
 #undef FIELD
     /* From rdma-core 26 on; NULL in older ones, whose headers do not declare it either. */
     struct ibv_mr *(*ibv_reg_mr_iova)(struct ibv_pd *, void *, size_t, uint64_t, int);
+    /* May be NULL too. It leaves out the optional access flags that the kernel does not know. */
+    struct ibv_mr *(*ibv_reg_mr_iova2)(struct ibv_pd *, void *, size_t, uint64_t, unsigned);
 };
 
 /* Filled before the first handle exists; whoever has a handle may use it without a lock. */
@@ -181,6 +183,9 @@ const struct ibv_device_attr *limits_of(struct ibv_context *verbs);
 
 /* Before the route is resolved or the connection accepted: how long the device waits for an acknowledgement. */
 void limit_ack_timeout(struct rdma_cm_id *id);
+
+/* Before the route is resolved, or the identifier listens. False with an exception pending. */
+bool apply_traffic_class(JNIEnv *env, struct rdma_cm_id *id);
 
 /* Once the connection is established. */
 void limit_receiver_delay(jlong identifier_handle);

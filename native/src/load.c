@@ -53,6 +53,7 @@ static bool load_all(JNIEnv *env) {
 #undef FIND_VERBS
 #undef FIND_CM
     *(void **)&api.ibv_reg_mr_iova = dlsym(verbs, "ibv_reg_mr_iova");
+    *(void **)&api.ibv_reg_mr_iova2 = dlsym(verbs, "ibv_reg_mr_iova2");
     if (!complete) {
         if (cm) {
             dlclose(cm);

@@ -232,7 +232,8 @@ DISNI(jint, getCqEvent)(JNIEnv *env, jobject self, jlong handle, jint timeout_mi
 
 /*
  * One crossing from Java where DiSNI's calls need five. The channel stays while the queue does. An
- * event may be of an earlier arming, whose completion was found without it: then there is another.
+ * event may be of an earlier arming, whose completion was found without it. The queue is armed anew
+ * then: mlx4 and mlx5 arm with a sequence number that advances only when an event is taken.
  */
 OURS(jint, await)(JNIEnv *env, jclass self, jlong handle, jint timeout_millis, jlong out, jint most) {
     (void)self;
@@ -241,13 +242,14 @@ OURS(jint, await)(JNIEnv *env, jclass self, jlong handle, jint timeout_millis, j
     if (!queue) {
         return -1;
     }
-    int polled = -1;
-    int error = error_of(ibv_req_notify_cq(queue->queue, 0));
-    if (error) {
-        throw_errno(env, call, error, NULL);
-    } else {
-        polled = take_completions(env, queue, most, out);
-        while (polled == 0) {
+    int polled = 0;
+    while (polled == 0) {
+        int error = error_of(ibv_req_notify_cq(queue->queue, 0));
+        if (error) {
+            throw_errno(env, call, error, NULL);
+        }
+        polled = error ? -1 : take_completions(env, queue, most, out);
+        if (polled == 0) {
             int taken = take_event(env, queue->channel->object, handle, timeout_millis);
             if (taken <= 0) {
                 polled = taken;

@@ -1,5 +1,6 @@
 /* Protection domains, completion channels and queues, memory regions. */
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -98,6 +99,13 @@ DISNI(jint, destroyCompChannel)(JNIEnv *env, jobject self, jlong handle) {
     return 0;
 }
 
+/* DiSNI's endpoints always ask for vector 0, which would leave all interrupts to one processor. */
+static int spread(const struct ibv_context *verbs, int vector) {
+    static atomic_uint next;
+    int vectors = verbs->num_comp_vectors;
+    return vector == 0 && vectors > 1 ? (int)(atomic_fetch_add(&next, 1) % (unsigned)vectors) : vector;
+}
+
 static jlong create_queue(JNIEnv *env, struct context *context, struct owner *channel, jint entries, jint vector) {
     const char *call = "ibv_create_cq";
     struct completion_queue *made = calloc(1, sizeof *made);
@@ -106,7 +114,7 @@ static jlong create_queue(JNIEnv *env, struct context *context, struct owner *ch
         return 0;
     }
     made->channel = channel;
-    made->queue = api.ibv_create_cq(context->verbs, entries, NULL, channel->object, vector);
+    made->queue = api.ibv_create_cq(context->verbs, entries, NULL, channel->object, spread(context->verbs, vector));
     jlong handle = made->queue ? handle_add(COMPLETION_QUEUE, made) : 0;
     if (handle) {
         owner_enter(channel);
@@ -173,6 +181,18 @@ struct keys {
     jint local, remote, number;
 };
 
+/* IBV_ACCESS_RELAXED_ORDERING, which old headers lack, and old libraries would hand to a kernel that refuses it. */
+#define RELAXED_ORDERING (1 << 20)
+
+static struct ibv_mr *new_region(struct ibv_pd *domain, void *address, size_t length, uint64_t device_address, int access) {
+    if ((access & RELAXED_ORDERING) && api.ibv_reg_mr_iova2) {
+        return api.ibv_reg_mr_iova2(domain, address, length, device_address, (unsigned)access);
+    }
+    access &= ~RELAXED_ORDERING;
+    return device_address == (uintptr_t)address ? api.ibv_reg_mr(domain, address, length, access)
+                                                : api.ibv_reg_mr_iova(domain, address, length, device_address, access);
+}
+
 /* The device finds the memory at device_address. 0 with an exception pending. */
 static jlong register_memory(JNIEnv *env, jlong domain_handle, jlong address, jint length, jint access,
     jlong device_address, struct keys *out, const char *call) {
@@ -190,9 +210,7 @@ static jlong register_memory(JNIEnv *env, jlong domain_handle, jlong address, ji
         throw_errno(env, call, ENOSYS, "libibverbs.so.1 is too old for an address of its own");
     } else {
         errno = 0;
-        struct ibv_mr *memory = device_address == address
-            ? api.ibv_reg_mr(domain, pointer(address), (size_t)length, access)
-            : api.ibv_reg_mr_iova(domain, pointer(address), (size_t)length, (uint64_t)device_address, access);
+        struct ibv_mr *memory = new_region(domain, pointer(address), (size_t)length, (uint64_t)device_address, access);
         int error = memory ? 0 : error_of(-1);
         handle = memory ? handle_add(MEMORY, memory) : 0;
         if (handle) {
@@ -277,8 +295,7 @@ DISNI(void, deregMr)(JNIEnv *env, jobject self, jlong handle) {
     }
 }
 
-DISNI(jint, expPrefetchMr)(JNIEnv *env, jobject self, jlong handle, jlong address, jint length) {
-    (void)self;
+static jint advise(JNIEnv *env, jlong handle, jlong address, jint length, enum ibv_advise_mr_advice advice) {
     const char *call = "ibv_advise_mr";
     struct ibv_mr *memory = use(env, handle, MEMORY, call);
     if (!memory) {
@@ -290,11 +307,21 @@ DISNI(jint, expPrefetchMr)(JNIEnv *env, jobject self, jlong handle, jlong addres
     if (length < 0) {
         error = EINVAL;
     } else if (extended) {
-        error = error_of(extended->advise_mr(memory->pd, IBV_ADVISE_MR_ADVICE_PREFETCH_WRITE, 0, &piece, 1));
+        error = error_of(extended->advise_mr(memory->pd, advice, 0, &piece, 1));
     }
     if (error) {
         throw_errno(env, call, error, NULL);
     }
     done(handle);
     return error ? -1 : 0;
+}
+
+DISNI(jint, expPrefetchMr)(JNIEnv *env, jobject self, jlong handle, jlong address, jint length) {
+    (void)self;
+    return advise(env, handle, address, length, IBV_ADVISE_MR_ADVICE_PREFETCH_WRITE);
+}
+
+OURS(void, prefetch)(JNIEnv *env, jclass self, jlong handle, jlong address, jint length, jboolean write) {
+    (void)self;
+    advise(env, handle, address, length, write ? IBV_ADVISE_MR_ADVICE_PREFETCH_WRITE : IBV_ADVISE_MR_ADVICE_PREFETCH);
 }

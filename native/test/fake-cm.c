@@ -183,6 +183,10 @@ int rdma_resolve_addr(struct rdma_cm_id *id, struct sockaddr *source, struct soc
 int rdma_set_option(struct rdma_cm_id *id, int level, int name, void *value, size_t length) {
     (void)id;
     FAIL(rdma_set_option, -1);
+    if (level == RDMA_OPTION_ID && name == RDMA_OPTION_ID_TOS && length == 1) {
+        fake_traffic_class = *(const uint8_t *)value;
+        return 0;
+    }
     if (level != RDMA_OPTION_ID || name != RDMA_OPTION_ID_ACK_TIMEOUT || length != 1) {
         errno = ENOSYS;
         return -1;

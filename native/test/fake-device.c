@@ -40,7 +40,7 @@ static int query_device_ex(struct ibv_context *context, const struct ibv_query_d
 static int advise_mr(struct ibv_pd *pd, enum ibv_advise_mr_advice advice, uint32_t flags, struct ibv_sge *pieces,
     uint32_t count) {
     (void)pd;
-    (void)advice;
+    fake_last_advice = (int)advice;
     (void)flags;
     int error;
     return fake_fails("ibv_advise_mr", &error) ? error : count == 1 && pieces->length > 0 ? 0 : EINVAL;
@@ -54,6 +54,7 @@ static void complete(struct fake_cq *cq, struct ibv_wc completion) {
     cq->done[cq->last++ % FAKE_QUEUE] = completion;
     if (cq->wanted && cq->cq.channel) {
         cq->wanted = false;
+        cq->event_waits = true;
         struct ibv_cq *of = &cq->cq;
         if (write(((struct fake_channel *)cq->cq.channel)->write_end, &of, sizeof of) != sizeof of) {
             fake_wrong("pipe");
@@ -113,7 +114,7 @@ static int req_notify_cq(struct ibv_cq *cq, int solicited) {
         return error;
     }
     pthread_mutex_lock(&fake_lock);
-    ((struct fake_cq *)cq)->wanted = true;
+    ((struct fake_cq *)cq)->wanted = !((struct fake_cq *)cq)->event_waits;
     pthread_mutex_unlock(&fake_lock);
     return 0;
 }

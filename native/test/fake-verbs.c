@@ -68,6 +68,10 @@ struct ibv_mr *ibv_reg_mr_iova(struct ibv_pd *pd, void *address, size_t length, 
     }
     return new_mr(pd, address, length, iova, access);
 }
+
+struct ibv_mr *ibv_reg_mr_iova2(struct ibv_pd *pd, void *address, size_t length, uint64_t iova, unsigned access) {
+    return new_mr(pd, address, length, iova, (int)access);
+}
 #endif
 
 int ibv_dereg_mr(struct ibv_mr *mr) {
@@ -106,7 +110,7 @@ int ibv_destroy_comp_channel(struct ibv_comp_channel *channel) {
 
 struct ibv_cq *ibv_create_cq(struct ibv_context *context, int entries, void *cookie, struct ibv_comp_channel *channel,
     int vector) {
-    (void)vector;
+    fake_last_vector = vector;
     FAIL(ibv_create_cq, NULL);
     struct fake_cq *made = make(sizeof *made);
     made->cq.context = context;
@@ -165,6 +169,7 @@ int ibv_get_cq_event(struct ibv_comp_channel *channel, struct ibv_cq **cq, void 
     }
     pthread_mutex_lock(&fake_lock);
     ((struct fake_cq *)*cq)->unacknowledged++;
+    ((struct fake_cq *)*cq)->event_waits = false;
     pthread_mutex_unlock(&fake_lock);
     *cookie = (*cq)->cq_context;
     return 0;

@@ -13,6 +13,7 @@ struct fake_cq {
     struct ibv_wc done[FAKE_QUEUE];
     unsigned first, last;
     bool wanted;
+    bool event_waits; /* until it is taken, arming has no effect: the worst that mlx5's sequence number allows */
     int unacknowledged, users;
 };
 struct fake_qp { struct ibv_qp qp; enum ibv_qp_state state; };

@@ -41,7 +41,8 @@ extern bool fake_tells_inline;
 extern struct ibv_qp_attr fake_last_state;
 extern int fake_last_state_mask;
 /* What a connection was told before it was made; -1: nothing. */
-extern int fake_ack_timeout;
+extern int fake_ack_timeout, fake_traffic_class;
+extern int fake_last_vector, fake_last_advice;
 /* Where the device was told to find memory, and who may touch it. */
 extern uint64_t fake_last_iova;
 extern int fake_last_access;

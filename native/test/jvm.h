@@ -47,7 +47,8 @@ void forget(jobject object);
     D(jint, getContextFd, jlong) D(jint, getContextNumCompVectors, jlong) D(jint, getPdHandle, jlong) \
     V(jstring, deviceName, jlong) V(jint, port, jlong) V(void, queryDevice, jlong, jint, jlong) \
     V(jint, eventStatus, jlong) V(jbyteArray, eventData, jlong) V(void, setPrivateData, jlong, jbyteArray) \
-    V(void, reject, jlong, jbyteArray) \
+    V(void, reject, jlong, jbyteArray) V(jint, inlineBytes, jlong) V(void, setTrafficClass, jint) \
+    V(void, prefetch, jlong, jlong, jint, jboolean) \
     V(jboolean, asyncEvent, jlong, jint, jlong) V(void, fail, jlong) V(void, postSend, jlong, jlong, jint) \
     V(jint, poll, jlong, jlong, jint) V(jint, await, jlong, jint, jlong, jint) \
     V(jlong, registerMemory, jlong, jlong, jint, jint, jlong, jlong) V(jboolean, takesAddresses, jlong)

@@ -24,7 +24,8 @@ bool fake_tells_inline;
 uint32_t fake_vendor;
 struct ibv_qp_attr fake_last_state;
 int fake_last_state_mask;
-int fake_ack_timeout = -1;
+int fake_ack_timeout = -1, fake_traffic_class = -1;
+int fake_last_vector, fake_last_advice;
 uint64_t fake_last_iova;
 int fake_last_access;
 
@@ -121,6 +122,7 @@ int main(int count, char **arguments) {
         return 0;
     }
     test_data();
+    test_card();
     test_handles();
     test_faults(count > 1 ? atoi(arguments[1]) : 133);
     test_threads();

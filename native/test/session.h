@@ -36,6 +36,7 @@ struct sockaddr_in loopback(void);
 /* test-*.c */
 void test_handles(void);
 void test_data(void);
+void test_card(void);
 void test_faults(int errors);
 void test_threads(void);
 

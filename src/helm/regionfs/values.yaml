@@ -78,6 +78,8 @@ ipv6: false
 rdma:
   # Uses the RDMA device that has the node's address. The metadata replicas then run on the host's network, and may lock memory.
   enabled: false
+  # Selects the lossless queue of a RoCE network: 106 is DSCP 26 with ECN. Default: the kernel's.
+  trafficClass: null
   # Of a device plugin, such as rdma/hca: 1. Without them, the metadata replicas are privileged.
   resources: {}
 

@@ -61,6 +61,9 @@ spec:
             - --name=$(NODE)
             - --listen={{ $address }}:{{ $node.port }}
             - --fabric={{ $.Values.rdma.enabled | ternary "verbs" "soft" }}
+            {{- if not (kindIs "invalid" $.Values.rdma.trafficClass) }}
+            - --traffic-class={{ $.Values.rdma.trafficClass }}
+            {{- end }}
             {{- range until (int $.Values.meta.replicas) }}
             - --meta={{ include "regionfs.replica" (list $ (printf "regionfs-meta-%d" .)) }}
             {{- end }}

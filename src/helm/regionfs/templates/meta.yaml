@@ -82,6 +82,9 @@ spec:
             - --state-dir=/state/replica
             - --rejoin
             - --fabric={{ $rdma.enabled | ternary "verbs" "soft" }}
+            {{- if not (kindIs "invalid" $rdma.trafficClass) }}
+            - --traffic-class={{ $rdma.trafficClass }}
+            {{- end }}
             - --metrics-listen={{ .Values.ipv6 | ternary "[::]" "0.0.0.0" }}:7489
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}

@@ -44,6 +44,14 @@ final class FabricOptions {
               + " address.")
   private @Nullable String device;
 
+  @Option(
+      names = "--traffic-class",
+      paramLabel = "0..255",
+      description =
+          "The traffic class of RDMA packets, which selects the lossless queue of a RoCE network:"
+              + " 106 is DSCP 26 with ECN. Default: the kernel's.")
+  private @Nullable Integer trafficClass;
+
   @Mixin private final SecretOption secret = new SecretOption();
 
   /** The file with the cluster's secret, which has been checked; null: there is none. */
@@ -92,8 +100,9 @@ final class FabricOptions {
       return new FabricRequest(
           wish,
           device == null ? null : DeviceName.parse(device),
-          Pinning.ON_DEMAND,
-          secret.encrypts());
+          Pinning.AUTO,
+          secret.encrypts(),
+          trafficClass);
     } catch (IllegalArgumentException e) {
       String text = String.valueOf(e.getMessage());
       throw spec == null

@@ -151,12 +151,12 @@ final class MountCommand implements Callable<Integer> {
 
   @Option(
       names = "--pin",
-      paramLabel = "on_demand|always",
+      paramLabel = "auto|on_demand|always",
       description =
           "When to pin memory that other hosts access. on_demand: only if the RDMA device has"
-              + " no on-demand paging. Default: ${DEFAULT-VALUE}.",
-      defaultValue = "on_demand")
-  private Pinning pinning = Pinning.ON_DEMAND;
+              + " no on-demand paging. auto: also if locked memory is unlimited. Default: ${DEFAULT-VALUE}.",
+      defaultValue = "auto")
+  private Pinning pinning = Pinning.AUTO;
 
   @Option(
       names = "--huge-pages",

@@ -83,7 +83,7 @@ final class Remount {
     fixed.put("name", String.valueOf(options.name()));
     fixed.put("state-dir", options.stateDirectory());
     fixed.put("memory-dir", options.memoryDirectory());
-    fixed.put("fabric, rdma-device or encrypt", options.fabric().with(Pinning.ON_DEMAND));
+    fixed.put("fabric, rdma-device, traffic-class or encrypt", options.fabric().with(Pinning.AUTO));
     fixed.put("secret-file", String.valueOf(options.secretFile()));
     fixed.put("read_only_host", flags.readOnlyHost());
     fixed.put(

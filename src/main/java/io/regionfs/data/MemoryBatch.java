@@ -262,6 +262,10 @@ public final class MemoryBatch {
    * full, this method carries it out first.
    */
   void post(ExposureMap map, int operation, Pace pace, Duration deadline) throws TransferException {
+    if (overwritesEarlierRead(operation)) {
+      execute(pace, deadline);
+      clearDevice();
+    }
     long end = ends[operation];
     long position = offsets[operation];
     while (position < end) {
@@ -281,6 +285,18 @@ public final class MemoryBatch {
       }
       position = stop;
     }
+  }
+
+  /** A device may place what the reads of one batch fetch in any order. */
+  private boolean overwritesEarlierRead(int operation) {
+    for (int i = 0; i < operation && kinds[operation] == Kind.READ; i++) {
+      if (kinds[i] == Kind.READ
+          && addresses[i] < addresses[operation] + length(operation)
+          && addresses[operation] < addresses[i] + length(i)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private void post(int operation, long local, long remote, int key, int length) {

@@ -17,7 +17,9 @@ public interface Batch {
 
   int size();
 
-  /** Copies from the peer's memory to this host's. */
+  /**
+   * Copies from the peer's memory to this host's. The targets of a batch's reads must not overlap.
+   */
   void read(long localAddress, int localKey, long remoteAddress, int remoteKey, int length);
 
   /**

@@ -41,9 +41,9 @@ class FabricOptionsTest {
         new FabricRequest[] {
           FabricRequest.auto(),
           FabricRequest.soft(),
-          new FabricRequest(Wish.VERBS, null, Pinning.ON_DEMAND),
-          new FabricRequest(Wish.AUTO, new DeviceName("siw0", 0), Pinning.ON_DEMAND),
-          new FabricRequest(Wish.VERBS, new DeviceName("mlx5_1", 2), Pinning.ON_DEMAND)
+          new FabricRequest(Wish.VERBS, null, Pinning.AUTO),
+          new FabricRequest(Wish.AUTO, new DeviceName("siw0", 0), Pinning.AUTO),
+          new FabricRequest(Wish.VERBS, new DeviceName("mlx5_1", 2), Pinning.AUTO)
         }) {
       assertThat(parsed(request.commandLine().toArray(String[]::new))).isEqualTo(request);
     }
@@ -93,5 +93,12 @@ class FabricOptionsTest {
         .isInstanceOf(ParameterException.class);
     assertThatThrownBy(() -> parsed("--rdma-device", "siw0:x"))
         .isInstanceOf(ParameterException.class);
+  }
+
+  @Test
+  void aTrafficClassIsAByteAndIsHandedOn() {
+    assertThat(parsed("--traffic-class", "106").commandLine())
+        .containsSequence("--traffic-class", "106");
+    assertThatThrownBy(() -> parsed("--traffic-class", "256")).hasMessageContaining("0 to 255");
   }
 }

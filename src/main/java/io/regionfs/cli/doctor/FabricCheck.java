@@ -2,6 +2,7 @@ package io.regionfs.cli.doctor;
 
 import io.regionfs.cli.doctor.Finding.Verdict;
 import io.regionfs.client.Addresses;
+import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricSelection;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
@@ -32,11 +33,23 @@ public final class FabricCheck {
           chosen.warning().isEmpty()
               ? Finding.ok(CHECK, chosen.description())
               : Finding.warn(CHECK, chosen.description(), chosen.warning()));
+      DeviceLimits device = chosen.limits();
+      if (device != null && device.transport().equals("RoCE")) {
+        findings.add(trafficClass(request.trafficClass()));
+      }
       findings.add(ports(new InetSocketAddress(chosen.address(), port(listen))));
     } catch (IOException e) {
       findings.add(Finding.of(CHECK, Verdict.FAIL, e));
     }
     return findings;
+  }
+
+  private static Finding trafficClass(@Nullable Integer given) {
+    return Finding.ok(
+        "roce class",
+        given == null
+            ? "the kernel's default (cma_roce_tos): for a lossless queue, give --traffic-class"
+            : "traffic class " + given + ", which is DSCP " + given / 4);
   }
 
   private static int port(@Nullable InetSocketAddress listen) {

@@ -40,7 +40,7 @@ record PinBudget(long bytes, int registrations) {
     if (device == null) {
       return new PinBudget(wanted, LentMemoryOptions.DEFAULT_MAX_EXPOSURES);
     }
-    boolean locks = !(device.onDemandPaging() && pinning == Pinning.ON_DEMAND);
+    boolean locks = !pinning.pagesOnDemand(device, lock);
     long lockable = locks ? lock.lockableBytes() / 2 : Long.MAX_VALUE;
     long registrations =
         Math.min(LentMemoryOptions.DEFAULT_MAX_EXPOSURES, device.registrations() / 2);

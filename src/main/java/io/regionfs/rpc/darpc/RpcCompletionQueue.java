@@ -5,6 +5,7 @@ import com.ibm.disni.verbs.IbvContext;
 import com.ibm.disni.verbs.IbvWC;
 import com.ibm.disni.verbs.SVCPollCq;
 import com.ibm.disni.verbs.SVCReqNotify;
+import io.regionfs.verbs.disni.CompletionPolling;
 import java.io.IOException;
 import java.util.function.Consumer;
 
@@ -21,6 +22,7 @@ final class RpcCompletionQueue extends RdmaCqProvider {
   private final IbvWC[] completions = new IbvWC[BATCH];
   private final SVCPollCq poll;
   private final SVCReqNotify notify;
+  private final CompletionPolling polling;
   private boolean armed;
 
   RpcCompletionQueue(IbvContext context, int entries) throws IOException {
@@ -30,6 +32,7 @@ final class RpcCompletionQueue extends RdmaCqProvider {
     }
     poll = cq.poll(completions, BATCH);
     notify = cq.reqNotification(false);
+    polling = new CompletionPolling(cq, () -> poll.execute().getPolls());
   }
 
   static boolean succeeded(IbvWC completion) {
@@ -50,8 +53,21 @@ final class RpcCompletionQueue extends RdmaCqProvider {
     return total;
   }
 
+  /** Passes on the first completions that an RDMA device has within microseconds. */
+  int pollBriefly(Consumer<IbvWC> consumer) throws IOException {
+    int count = polling.briefly();
+    for (int i = 0; i < count; i++) {
+      consumer.accept(completions[i]);
+    }
+    return count;
+  }
+
   /** As {@link #poll}, but waits up to this time for the first completion. */
   int await(int millis, Consumer<IbvWC> consumer) throws IOException {
+    int early = pollBriefly(consumer);
+    if (early > 0) {
+      return early;
+    }
     arm();
     int count = poll(consumer);
     if (count > 0) {

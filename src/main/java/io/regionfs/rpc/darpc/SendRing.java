@@ -4,6 +4,7 @@ import com.ibm.darpc.DaRPCEndpoint;
 import com.ibm.darpc.DaRPCMessage;
 import com.ibm.disni.verbs.IbvSendWR;
 import com.ibm.disni.verbs.SVCPostSend;
+import io.regionfs.verbs.disni.InlineData;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -23,11 +24,13 @@ final class SendRing {
   private final ByteBuffer[] buffers;
   private final SVCPostSend[] sends;
   private final int signalEvery;
+  private final int inlineBytes;
   private long posted;
   private volatile long freed;
 
   /** The endpoint has its buffers. It posts only through this object from now on. */
-  SendRing(DaRPCEndpoint<?, ?> endpoint) {
+  SendRing(DaRPCEndpoint<?, ?> endpoint) throws IOException {
+    inlineBytes = InlineData.limitOf(endpoint.getQp());
     buffers = EndpointMemory.sendBuffers(endpoint);
     sends = EndpointMemory.sendCalls(endpoint);
     signalEvery = Math.max(1, sends.length / SIGNALS_PER_ROUND);
@@ -44,7 +47,8 @@ final class SendRing {
     int bytes = TICKET_BYTES + message.write(buffer);
     SVCPostSend.SendWRMod request = sends[index].getWrMod(0);
     request.getSgeMod(0).setLength(bytes);
-    request.setSend_flags((posted + 1) % signalEvery == 0 ? IbvSendWR.IBV_SEND_SIGNALED : 0);
+    int flags = (posted + 1) % signalEvery == 0 ? IbvSendWR.IBV_SEND_SIGNALED : 0;
+    request.setSend_flags(bytes <= inlineBytes ? flags | IbvSendWR.IBV_SEND_INLINE : flags);
     sends[index].execute();
     posted++;
     return true;

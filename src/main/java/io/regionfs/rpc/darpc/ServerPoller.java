@@ -87,6 +87,9 @@ final class ServerPoller implements AutoCloseable {
 
   private void serve() throws IOException {
     synchronized (polling) {
+      if (queue.pollBriefly(this::dispatch) > 0) {
+        return;
+      }
       queue.arm();
       if (queue.poll(this::dispatch) > 0) {
         return;

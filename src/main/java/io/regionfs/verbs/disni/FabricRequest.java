@@ -16,9 +16,14 @@ import org.jspecify.annotations.Nullable;
  * @param device null: the device that serves the process's address. If a device is named, no other
  *     one is used
  * @param encrypts whether the software device encrypts its connections; RDMA devices cannot
+ * @param trafficClass of the packets of an RDMA device; null: the kernel's default
  */
 public record FabricRequest(
-    Wish wish, @Nullable DeviceName device, Pinning pinning, boolean encrypts) {
+    Wish wish,
+    @Nullable DeviceName device,
+    Pinning pinning,
+    boolean encrypts,
+    @Nullable Integer trafficClass) {
   /** The values of the option {@code --fabric}. */
   public enum Wish {
     /** An RDMA device if one serves the address, else the software device. */
@@ -29,6 +34,10 @@ public record FabricRequest(
   }
 
   public FabricRequest {
+    if (trafficClass != null && (trafficClass < 0 || trafficClass > 255)) {
+      throw new IllegalArgumentException(
+          "--traffic-class is from 0 to 255: 4 times the DSCP, plus the ECN bits");
+    }
     if (device != null && wish == Wish.SOFT) {
       throw new IllegalArgumentException("--rdma-device and --fabric soft exclude each other");
     }
@@ -36,23 +45,23 @@ public record FabricRequest(
 
   /** Asks for a device that does not encrypt. */
   public FabricRequest(Wish wish, @Nullable DeviceName device, Pinning pinning) {
-    this(wish, device, pinning, false);
+    this(wish, device, pinning, false, null);
   }
 
   public static FabricRequest soft() {
-    return new FabricRequest(Wish.SOFT, null, Pinning.ON_DEMAND);
+    return new FabricRequest(Wish.SOFT, null, Pinning.AUTO);
   }
 
   public static FabricRequest auto() {
-    return new FabricRequest(Wish.AUTO, null, Pinning.ON_DEMAND);
+    return new FabricRequest(Wish.AUTO, null, Pinning.AUTO);
   }
 
   public FabricRequest with(Pinning chosen) {
-    return new FabricRequest(wish, device, chosen, encrypts);
+    return new FabricRequest(wish, device, chosen, encrypts, trafficClass);
   }
 
   public FabricRequest encrypted(boolean chosen) {
-    return new FabricRequest(wish, device, pinning, chosen);
+    return new FabricRequest(wish, device, pinning, chosen, trafficClass);
   }
 
   /**
@@ -76,8 +85,11 @@ public record FabricRequest(
     if (device != null) {
       words.addAll(List.of("--rdma-device", device.toString()));
     }
-    if (pinning != Pinning.ON_DEMAND) {
+    if (pinning != Pinning.AUTO) {
       words.addAll(List.of("--pin", pinning.name().toLowerCase(Locale.ROOT)));
+    }
+    if (trafficClass != null) {
+      words.addAll(List.of("--traffic-class", trafficClass.toString()));
     }
     if (encrypts) {
       words.add("--encrypt");

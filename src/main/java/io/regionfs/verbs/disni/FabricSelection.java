@@ -131,6 +131,8 @@ public record FabricSelection(
   private static FabricSelection verbs(
       RdmaDevices host, Candidates candidates, FabricRequest request) throws IOException {
     DeviceLimits limits = VerbsProbe.open(host, candidates, request.device());
+    Integer trafficClass = request.trafficClass();
+    NativeVerbs.setTrafficClass(trafficClass == null ? -1 : trafficClass);
     InetAddress address = candidates.address();
     String description =
         "verbs "
@@ -140,7 +142,8 @@ public record FabricSelection(
             + " "
             + limits.transport()
             + " at "
-            + address.getHostAddress();
+            + address.getHostAddress()
+            + (trafficClass == null ? "" : ", traffic class " + trafficClass);
     String warning =
         request.encrypts()
             ? "file bytes and calls travel in the clear: the RDMA device "

@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 final class NativeCompletionQueue implements CompletionQueue {
   private final SteppedCompletionQueue made;
   private final long handle;
+  private final CompletionPolling polling;
   private final ByteBuffer completions =
       ByteBuffer.allocateDirect(MOST * NativeVerbs.COMPLETION_BYTES);
   private final long address = Memory.addressOf(completions);
@@ -23,6 +24,7 @@ final class NativeCompletionQueue implements CompletionQueue {
   NativeCompletionQueue(SteppedCompletionQueue made, NatIbvCQ queue) {
     this.made = made;
     this.handle = queue.getObjId();
+    this.polling = new CompletionPolling(queue, this::poll);
   }
 
   @Override
@@ -42,7 +44,8 @@ final class NativeCompletionQueue implements CompletionQueue {
 
   @Override
   public int await(int millis) throws IOException {
-    return NativeVerbs.await(handle, millis, address, MOST);
+    int count = polling.briefly();
+    return count > 0 ? count : NativeVerbs.await(handle, millis, address, MOST);
   }
 
   @Override

@@ -35,13 +35,15 @@ final class NativeSendQueue implements SendQueue {
 
   private final long queuePair;
   private final boolean splitsShort;
+  private final int inlineBytes;
   private final long requests = Memory.allocate(2L * DisniBatch.CAPACITY * STRIDE);
 
   /**
    * @param queuePair the queue pair's handle
    * @param splitsShort whether short messages must not cross page boundaries
    */
-  NativeSendQueue(long queuePair, boolean splitsShort) {
+  NativeSendQueue(long queuePair, boolean splitsShort, int inlineBytes) {
+    this.inlineBytes = inlineBytes;
     this.queuePair = queuePair;
     this.splitsShort = splitsShort;
   }
@@ -57,7 +59,7 @@ final class NativeSendQueue implements SendQueue {
     for (int i = 0; i < batch.requests(); i++) {
       int length = batch.length[i];
       int first = splitsShort && length <= SHORT_BYTES ? bytesInPage(batch, i) : length;
-      int flags = batch.flags(i);
+      int flags = batch.flags(i) | (goesInline(batch, i) ? IbvSendWR.IBV_SEND_INLINE : 0);
       if (first < length) {
         put(count++, batch, i, 0, first, flags & ~IbvSendWR.IBV_SEND_SIGNALED, id);
         put(count++, batch, i, first, length - first, flags, id);
@@ -66,6 +68,13 @@ final class NativeSendQueue implements SendQueue {
       }
     }
     NativeVerbs.postSend(queuePair, requests, count);
+  }
+
+  /** Inline bytes are copied at once. A fenced write may send what an earlier read will fetch. */
+  private boolean goesInline(DisniBatch batch, int i) {
+    return batch.opcode[i] == IbvSendWR.IBV_WR_RDMA_WRITE
+        && batch.length[i] <= inlineBytes
+        && (batch.flags(i) & IbvSendWR.IBV_SEND_FENCE) == 0;
   }
 
   /** How many bytes of operation {@code i} are in the first page of its source. */

@@ -10,7 +10,7 @@ import java.io.IOException;
  */
 final class NativeVerbs {
   /** Version of these functions and layouts. The library must report the same one. */
-  static final int VERSION = 4;
+  static final int VERSION = 5;
 
   /** Size of what {@link #queryDevice} returns: longs, in the order of the constants. */
   static final int ATTRIBUTE_BYTES = 24 * Long.BYTES;
@@ -236,4 +236,14 @@ final class NativeVerbs {
 
   /** Moves a queue pair to the error state: what is posted completes as flushed. */
   static native void fail(long queuePair) throws IOException;
+
+  /** How many bytes of a send or write this queue pair takes inline. */
+  static native int inlineBytes(long queuePair) throws IOException;
+
+  /** For all later listeners and connections of this process. Negative: the kernel's default. */
+  static native void setTrafficClass(int trafficClass);
+
+  /** Has the device fetch pages of an on-demand region in the background: ibv_advise_mr(3). */
+  static native void prefetch(long region, long deviceAddress, int length, boolean write)
+      throws IOException;
 }

@@ -12,6 +12,8 @@ import io.regionfs.verbs.device.MemoryLock;
 import io.regionfs.verbs.soft.SoftDevice;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Registers memory in one protection domain, within the device's limits. If the device refuses, the
@@ -28,12 +30,20 @@ import org.jspecify.annotations.Nullable;
  *     process
  */
 record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean takesAddresses) {
+  private static final Logger LOG = LoggerFactory.getLogger(Registrar.class);
+
+  /**
+   * IBV_ACCESS_RELAXED_ORDERING. Only for the local ends of transfers, which nobody looks at before
+   * the completion. In memory that peers access, a size must not overtake its bytes.
+   */
+  private static final int RELAXED_ORDERING = 1 << 20;
+
   private static final int LOCAL_WRITE = IbvMr.IBV_ACCESS_LOCAL_WRITE;
   private static final int REMOTE_READ = LOCAL_WRITE | IbvMr.IBV_ACCESS_REMOTE_READ;
   private static final int REMOTE_WRITE = REMOTE_READ | IbvMr.IBV_ACCESS_REMOTE_WRITE;
 
   static Registrar of(OpenDevice device, Pinning pinning) throws IOException {
-    boolean onDemand = device.limits().onDemandPaging() && pinning == Pinning.ON_DEMAND;
+    boolean onDemand = pinning.pagesOnDemand(device.limits(), MemoryLock.ofThisProcess());
     // Before Linux 5.6, mlx5 looked for missing pages at the device address, not the process's.
     boolean takesAddresses =
         device.takesAddresses() && (!onDemand || isAtLeast(System.getProperty("os.version"), 5, 6));
@@ -82,7 +92,11 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
           length + " bytes are more than device " + limits.device() + " registers at a time");
     }
     try {
-      return register(address, (int) length, access, ofFile);
+      Registration made = register(address, (int) length, access, ofFile);
+      if (onDemand && access != Access.LOCAL) {
+        prefetch(made.region(), access == Access.REMOTE_WRITE);
+      }
+      return made;
     } catch (IOException e) {
       throw new IOException(
           length
@@ -97,6 +111,16 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
     }
   }
 
+  /** A peer is about to use the memory, and each page fault would stop its queue pair. */
+  private static void prefetch(IbvMr region, boolean write) {
+    try {
+      NativeVerbs.prefetch(
+          ((NatObject) region).getObjId(), region.getAddr(), region.getLength(), write);
+    } catch (IOException e) {
+      LOG.debug("The device fetches pages only when they are used: {}", e.getMessage());
+    }
+  }
+
   private Registration register(long address, int length, Access access, boolean ofFile)
       throws IOException {
     int flags =
@@ -104,7 +128,8 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
             ? flags(access) | SoftDevice.FILE_PAGES
             : flags(access);
     if (access == Access.LOCAL) {
-      return new Registration(region(address, length, flags), null);
+      int ordering = domain instanceof NatObject ? RELAXED_ORDERING : 0;
+      return new Registration(region(address, length, flags | ordering), null);
     }
     if (takesAddresses) {
       long deviceAddress = DeviceAddresses.OF_DEVICES.take(address, length);

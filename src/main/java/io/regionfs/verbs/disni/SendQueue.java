@@ -32,9 +32,9 @@ interface SendQueue {
   void free();
 
   /** Makes the implementation that suits the device. */
-  static SendQueue of(IbvQP queuePair, DeviceLimits limits) {
+  static SendQueue of(IbvQP queuePair, DeviceLimits limits) throws IOException {
     return queuePair instanceof NatObject device
-        ? new NativeSendQueue(device.getObjId(), limits.isIwarp())
+        ? new NativeSendQueue(device.getObjId(), limits.isIwarp(), InlineData.limitOf(queuePair))
         : new WorkChains(queuePair);
   }
 }

@@ -15,7 +15,7 @@ import java.util.function.LongSupplier;
  * one in which no bytes came, the next waits sleep at once: the more failures, the more waits. Used
  * by one thread at a time.
  */
-final class BriefPolling {
+public final class BriefPolling {
   /** The longest time to poll. */
   static final long MOST_NANOS = 200_000;
 
@@ -45,7 +45,7 @@ final class BriefPolling {
   private int skippedSilent;
   private int successes;
 
-  BriefPolling() {
+  public BriefPolling() {
     this(System::nanoTime, Thread::yield);
   }
 
@@ -60,7 +60,7 @@ final class BriefPolling {
    * @param look returns whether there was something
    * @return whether there was something
    */
-  boolean until(BooleanSupplier look) {
+  public boolean until(BooleanSupplier look) {
     if (toSkip > 0) {
       toSkip--;
       return false;

@@ -53,4 +53,11 @@ class PinBudgetTest {
     assertThat(PinBudget.of(MIB, device(1, false), Pinning.ON_DEMAND, NONE).registrations())
         .isEqualTo(2);
   }
+
+  @Test
+  void memoryIsPinnedByDefaultIfLockedMemoryIsUnlimited() {
+    assertThat(Pinning.AUTO.pagesOnDemand(device(100, true), NONE)).isFalse();
+    assertThat(Pinning.AUTO.pagesOnDemand(device(100, true), SMALL)).isTrue();
+    assertThat(Pinning.AUTO.pagesOnDemand(device(100, false), SMALL)).isFalse();
+  }
 }
