@@ -182,6 +182,20 @@ def sealed():
                 "tmpfs_per_s": measured["baseline_per_s"]}
 
 
+def lanes() -> None:
+    def rate(operation: str, links: int) -> float:
+        return median_of(lambda r: loaded(f"lanes.{operation}.{links}.{r}"))
+
+    for operation in ("read", "write"):
+        for links, target in ((2, 1.8), (4, 3.2)):
+            figures[f"lanes_{operation}_{links}"] = {
+                "ratio": rate(operation, links) / rate(operation, 1), "at_least": target, "MB_per_s": rate(operation, links),
+                "one_link_MB_per_s": rate(operation, 1)}
+    measured = loaded("lanes.4k")
+    figures["lanes_read_4k"] = {
+        "ratio": of_rates(measured), "at_least": 0.95, "per_s": measured["per_s"], "one_link_per_s": measured["baseline_per_s"]}
+
+
 def evict(limit):
     def median(key):
         return median_of(lambda r: loaded(f"evict.{limit}.{r}")[key])
@@ -487,6 +501,8 @@ if os.path.exists(path("restart.done")):
     restart()
 if os.path.exists(path("sealed.done")):
     sealed()
+if os.path.exists(path("lanes.done")):
+    lanes()
 if os.path.exists(path("evict.done")):
     evict("pool")
     evict("quota")

@@ -99,6 +99,12 @@ SECTIONS = (
         "origin_first_epoch": "first epoch over a cached data set (one round), rate vs. its origin with 5 ms latency",
         "origin_later_epochs": "later epochs over a cached data set, rate vs. tmpfs",
         "origin_loop_hits": "loop over 1.5 times the cluster's memory, hit ratio"}),
+    Section("lanes", "Several links", {
+        "lanes_read_2": "read over two links of 200 Mbit/s, rate vs. one link",
+        "lanes_read_4": "read over four links of 200 Mbit/s, rate vs. one link",
+        "lanes_write_2": "write over two links of 200 Mbit/s, rate vs. one link",
+        "lanes_write_4": "write over four links of 200 Mbit/s, rate vs. one link",
+        "lanes_read_4k": "read 4 KiB with four links, rate vs. one link"}),
     Section("evict", "Eviction", {
         "evict_full_pool": "write files of 1 MiB while all memory is full, rate vs. an empty directory",
         "evict_full_quota": "write files of 1 MiB while the quota is full, rate vs. an empty directory"}),

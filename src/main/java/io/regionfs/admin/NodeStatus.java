@@ -83,7 +83,15 @@ public record NodeStatus(
       long exposuresLimit,
       String memoryLock,
       String hugePages,
-      long connectionsFromOthers) {}
+      long connectionsFromOthers,
+      @Nullable List<Lanes> lanes) {}
+
+  /**
+   * The lanes to one address of another host.
+   *
+   * @param trouble why no further lane can be opened
+   */
+  public record Lanes(String peer, long open, long bytes, @Nullable String trouble) {}
 
   /** Memory. That of the cluster is null if the metadata service does not answer. */
   public record Capacity(

@@ -8,6 +8,7 @@ import io.regionfs.verbs.device.DeviceName;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricSelection;
 import io.regionfs.verbs.disni.Pinning;
+import io.regionfs.verbs.lanes.LaneOptions;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetAddress;
@@ -102,7 +103,8 @@ final class FabricOptions {
           device == null ? null : DeviceName.parse(device),
           Pinning.AUTO,
           secret.encrypts(),
-          trafficClass);
+          trafficClass,
+          LaneOptions.ONE);
     } catch (IllegalArgumentException e) {
       String text = String.valueOf(e.getMessage());
       throw spec == null

@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.model.Sizes;
 import java.io.PrintWriter;
+import java.util.List;
 
 /** Formats the part about a node's device in the answer to {@code status}. */
 final class FabricText {
@@ -20,6 +21,9 @@ final class FabricText {
             + " for remote access, "
             + Sizes.format(fabric.registeredBytes())
             + " registered in all");
+    if (fabric.lanes() != null) {
+      printLanes(fabric.lanes(), out);
+    }
     if (fabric.port() == SOFTWARE_PORT) {
       return;
     }
@@ -47,5 +51,21 @@ final class FabricText {
             + fabric.readsAndAtomics()
             + " reads at a time, atomics: "
             + fabric.atomics());
+  }
+
+  private static void printLanes(List<NodeStatus.Lanes> all, PrintWriter out) {
+    String label = "lanes";
+    for (NodeStatus.Lanes lanes : all) {
+      StatusText.line(
+          out,
+          label,
+          "%s to %s, %s moved%s"
+              .formatted(
+                  lanes.open(),
+                  lanes.peer(),
+                  Sizes.format(lanes.bytes()),
+                  lanes.trouble() == null ? "" : "; " + lanes.trouble()));
+      label = "";
+    }
   }
 }

@@ -169,6 +169,8 @@ final class MetaCommand implements Callable<Integer> {
       description = "Stay in the foreground and log to stderr.")
   private boolean foreground;
 
+  @Mixin private final FurtherAddresses further = new FurtherAddresses();
+
   @Mixin private final FabricOptions fabric = new FabricOptions();
 
   @Option(names = BackgroundProcess.OPTION, hidden = true)
@@ -248,7 +250,7 @@ final class MetaCommand implements Callable<Integer> {
           UserInput.size(minFree, () -> Capacities.filesystem(state)),
           metrics == null ? null : Addresses.http(metrics),
           page == null ? null : Addresses.http(page),
-          fabric.request(),
+          fabric.request().with(further.withLanes(1)),
           fabric.secretFile());
     } catch (IllegalArgumentException e) {
       String text = String.valueOf(e.getMessage());

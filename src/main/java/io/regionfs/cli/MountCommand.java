@@ -147,6 +147,14 @@ final class MountCommand implements Callable<Integer> {
       description = "This host's name in the cluster. Default: the hostname.")
   private @Nullable String name;
 
+  @Mixin private final FurtherAddresses further = new FurtherAddresses();
+
+  @Option(
+      names = "--lanes",
+      paramLabel = "1..4",
+      description = "Connections over each link that a large transfer uses. Default: 1.")
+  private int lanes = 1;
+
   @Mixin private final FabricOptions fabric = new FabricOptions();
 
   @Option(
@@ -320,7 +328,7 @@ final class MountCommand implements Callable<Integer> {
               : stateDirectory.toAbsolutePath().normalize(),
           keepOnDisk == null ? null : keepOnDisk.toAbsolutePath().normalize(),
           name == null ? null : checkedName(UserInput.strip(name)),
-          fabric.request().with(pinning),
+          fabric.request().with(pinning).with(further.withLanes(lanes)),
           fabric.secretFile(),
           metrics == null ? null : Addresses.http(metrics),
           page == null ? null : Addresses.http(page),

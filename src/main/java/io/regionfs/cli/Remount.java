@@ -7,6 +7,7 @@ import io.regionfs.daemon.options.MountWords;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.fs.Coherence;
 import io.regionfs.verbs.disni.Pinning;
+import io.regionfs.verbs.lanes.LaneOptions;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -83,7 +84,10 @@ final class Remount {
     fixed.put("name", String.valueOf(options.name()));
     fixed.put("state-dir", options.stateDirectory());
     fixed.put("memory-dir", options.memoryDirectory());
-    fixed.put("fabric, rdma-device, traffic-class or encrypt", options.fabric().with(Pinning.AUTO));
+    fixed.put(
+        "fabric, rdma-device, traffic-class or encrypt",
+        options.fabric().with(Pinning.AUTO).with(LaneOptions.ONE));
+    fixed.put("also-listen or lanes", options.fabric().lanes());
     fixed.put("secret-file", String.valueOf(options.secretFile()));
     fixed.put("read_only_host", flags.readOnlyHost());
     fixed.put(

@@ -12,7 +12,7 @@ import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
 import io.regionfs.meta.Replicas;
 import io.regionfs.model.FsException;
-import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
@@ -70,7 +70,7 @@ final class ReplicaAccess {
   int use(@Nullable Path mount, Use use) throws IOException, InterruptedException {
     List<InetSocketAddress> addresses = addresses(mount);
     FabricSelection selection = fabric.choose(Addresses.towards(addresses));
-    try (DarpcTransport transport = RpcTransports.over(selection, fabric.secret());
+    try (RpcTransport transport = RpcTransports.over(selection, fabric.secret());
         ReplicaCalls replicas = new ReplicaCalls(transport, addresses)) {
       return use.with(replicas);
     }
@@ -85,7 +85,7 @@ final class ReplicaAccess {
   int useMetadata(@Nullable Path mount, MetadataUse use) throws IOException {
     List<InetSocketAddress> addresses = addresses(mount);
     FabricSelection selection = fabric.choose(Addresses.towards(addresses));
-    try (DarpcTransport transport = RpcTransports.over(selection, fabric.secret());
+    try (RpcTransport transport = RpcTransports.over(selection, fabric.secret());
         Replicas replicas = Replicas.at(addresses, transport);
         MetadataClient metadata =
             new MetadataClient(

@@ -1,6 +1,8 @@
 package io.regionfs.client;
 
 import io.regionfs.model.Errno;
+import io.regionfs.proto.LaneCall;
+import io.regionfs.proto.LaneReply;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Sender;
@@ -9,6 +11,8 @@ import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.verbs.FabricListener;
+import io.regionfs.verbs.MemoryAlias;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Admits the calls that are meant for this process. It ties calls to one-sided connections, so that
@@ -30,6 +34,8 @@ record CallGate(ClusterMember self, FabricListener memory) {
       responder.reply(Refusal.misdirected("another host has the address of node " + meant));
     } else if (ticket != 0 && !memory.honours(ticket)) {
       responder.reply(Refusal.fenced());
+    } else if (request.hasLane()) {
+      admitLane(request, responder);
     } else if (request.hasIntroduction()) {
       introduce(request, responder, services);
     } else {
@@ -53,6 +59,38 @@ record CallGate(ClusterMember self, FabricListener memory) {
               .fenceAllBut(sender.getNode(), sender.getIncarnation())
               .thenRun(() -> services.handle(request, responder));
     }
+  }
+
+  /** Tickets are random, so a caller can name only its own connections. */
+  private void admitLane(Request request, RpcResponder responder) {
+    LaneCall lane = request.getLane();
+    Sender sender = request.getSender();
+    boolean lasts =
+        request.getReadOnly()
+            ? memory.honours(lane.getTicket())
+            : memory.assign(lane.getTicket(), sender.getNode(), sender.getIncarnation());
+    // Asked again, because a fence of the sender may have come before the lane was assigned.
+    if (!lasts || !memory.honours(request.getTicket())) {
+      responder.reply(Refusal.fenced());
+      return;
+    }
+    LaneReply.Builder answer =
+        LaneReply.newBuilder().setOwnKeys(memory.hasOwnKeys(lane.getTicket()));
+    MemoryAlias alias = lane.hasKey() ? memory.alias(lane.getTicket(), lane.getKey()) : null;
+    if (alias != null) {
+      answer
+          .getAliasBuilder()
+          .setAddress(alias.address())
+          .setLength(alias.length())
+          .setLaneAddress(alias.laneAddress())
+          .setLaneKey(alias.laneKey());
+    }
+    var unused =
+        CompletableFuture.allOf(
+                lane.getFenceList().stream()
+                    .map(memory::fence)
+                    .toArray(CompletableFuture<?>[]::new))
+            .thenRun(() -> responder.reply(Reply.newBuilder().setLane(answer).build()));
   }
 
   private record Ticketed(RpcResponder caller, FabricListener memory, long ticket)

@@ -2,9 +2,15 @@ package io.regionfs.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.meta.Messages;
+import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.darpc.DarpcOptions;
 import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.rpc.links.MultiLinkTransport;
+import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.disni.FabricSelection;
+import java.net.InetAddress;
+import java.util.List;
 
 /** Makes the transport for calls on the chosen device. */
 public final class RpcTransports {
@@ -17,7 +23,7 @@ public final class RpcTransports {
    * @param secret what both ends of a connection must know
    */
   @MustBeClosed
-  public static DarpcTransport over(FabricSelection fabric, ClusterSecret secret) {
+  public static RpcTransport over(FabricSelection fabric, ClusterSecret secret) {
     return over(fabric, secret, false);
   }
 
@@ -25,11 +31,25 @@ public final class RpcTransports {
    * @param readOnly whether this host may not change anything
    */
   @MustBeClosed
-  public static DarpcTransport over(
-      FabricSelection fabric, ClusterSecret secret, boolean readOnly) {
+  public static RpcTransport over(FabricSelection fabric, ClusterSecret secret, boolean readOnly) {
+    List<RpcTransport> links =
+        fabric.addresses().stream()
+            .map(address -> from(address, fabric, secret, readOnly))
+            .toList();
+    return links.size() == 1
+        ? links.get(0)
+        : new MultiLinkTransport(
+            SystemEnvironment.ofProcess(),
+            links,
+            fabric.lanes().furtherAddresses(),
+            Messages::address);
+  }
+
+  private static RpcTransport from(
+      InetAddress address, FabricSelection fabric, ClusterSecret secret, boolean readOnly) {
     return new DarpcTransport(
         DarpcOptions.defaults().within(fabric.workRequests(), fabric.completions()),
-        fabric.device() == FabricSelection.Device.VERBS ? fabric.address() : null,
+        fabric.device() == FabricSelection.Device.VERBS ? address : null,
         secret,
         readOnly);
   }

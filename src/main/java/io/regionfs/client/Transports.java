@@ -58,7 +58,9 @@ public record Transports(
     return lifetimes.add(
         "metadata",
         new MetadataClient(
-            environment, List.of(service), new MetadataClientOptions(ATTEMPT, timeout)));
+            environment,
+            List.of(calls.learningFrom(service)),
+            new MetadataClientOptions(ATTEMPT, timeout)));
   }
 
   /**

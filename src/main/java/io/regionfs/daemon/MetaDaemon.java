@@ -31,7 +31,6 @@ import io.regionfs.monitor.WebPage;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcTransport;
-import io.regionfs.rpc.darpc.DarpcTransport;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.disni.FabricSelection;
@@ -171,7 +170,7 @@ public final class MetaDaemon implements ServingProcess {
     if (!open.isEmpty()) {
       LOG.warn("{}", open);
     }
-    DarpcTransport transport = lifetimes.add("calls", RpcTransports.over(selection, secret));
+    RpcTransport transport = lifetimes.add("calls", RpcTransports.over(selection, secret));
     MeterRegistry registry = new CompositeMeterRegistry();
     if (options.metrics() != null) {
       MetricsEndpoint metrics = lifetimes.add("metrics", MetricsEndpoint.open(options.metrics()));

@@ -458,7 +458,8 @@ public final class Node implements ServingProcess {
             ports.memory().address(),
             readOnlyHost(),
             false,
-            site);
+            site,
+            options.fabric().lanes().furtherAddresses());
     try {
       member =
           Session.join(

@@ -17,7 +17,12 @@ import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.TransferException.Reason;
+import io.regionfs.verbs.lanes.LaneSet;
+import io.regionfs.verbs.lanes.LanedConnection;
+import io.regionfs.verbs.lanes.LanedFabric;
 import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
@@ -28,7 +33,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A new connection is used only after the process that has accepted it has said that it is the
  * home, and has closed the connections of this node's earlier processes. All calls then carry the
- * connection's ticket, so they reach the same process, and are fenced with the connection.
+ * connection's ticket, so they reach the same process, and are fenced with the connection. On a
+ * {@link LanedFabric}, the home must also have closed all lanes of the connection before.
  */
 final class HomeConnector implements AutoCloseable {
   /** A host that is not alive may still answer. But each open file would wait to find that out. */
@@ -52,6 +58,10 @@ final class HomeConnector implements AutoCloseable {
 
   @GuardedBy("lock")
   private boolean closed;
+
+  /** Of the last connection that was used. */
+  @GuardedBy("lock")
+  private @Nullable LaneSet lanes;
 
   /** When an attempt to connect has last failed, by {@link Environment#nanos}; null: none has. */
   private volatile @Nullable Long failedAt;
@@ -125,12 +135,21 @@ final class HomeConnector implements AutoCloseable {
       client = calls;
       clientAddress = node.rpc();
     }
-    Connection connection = fabric.connect(node.data(), options.attempt());
+    RpcTransport.Route route = transport.routeTo(node.rpc(), options.attempt());
+    Connection connection =
+        fabric instanceof LanedFabric laned
+            ? laned.connect(
+                route.link(), route.beside(node.data()).get(route.link()), options.attempt())
+            : fabric.connect(node.data(), options.attempt());
     boolean proven = false;
     try {
+      RpcClient ticketed = introduce(node, connection, calls);
       HomeConnection made =
           new HomeConnection(
-              environment, connection, introduce(node, connection, calls), node.knowsLayouts());
+              environment,
+              withLanes(node, route, connection, ticketed),
+              ticketed,
+              node.knowsLayouts());
       current = made;
       proven = true;
       return made;
@@ -139,6 +158,26 @@ final class HomeConnector implements AutoCloseable {
         connection.close();
       }
     }
+  }
+
+  @GuardedBy("lock")
+  private Connection withLanes(
+      ClusterNode node, RpcTransport.Route route, Connection first, RpcClient calls)
+      throws TransferException, InterruptedException {
+    if (!(fabric instanceof LanedFabric laned)) {
+      return first;
+    }
+    HomeLanes peer =
+        new HomeLanes(
+            route.beside(node.data()), calls, Objects.requireNonNull(transport.member()).process());
+    List<Long> earlier = lanes == null ? List.of() : lanes.tickets();
+    lanes =
+        new LaneSet(
+            environment,
+            laned,
+            peer,
+            peer.replace(earlier, first, route.link(), options.attempt()));
+    return new LanedConnection(lanes);
   }
 
   /** Returns the client for the calls that belong to the connection. */

@@ -18,8 +18,10 @@ import io.regionfs.proto.Resumed;
 import io.regionfs.proto.Resumption;
 import io.regionfs.proto.Sender;
 import io.regionfs.rpc.ClusterMember;
+import io.regionfs.rpc.links.MultiLinkTransport;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
@@ -122,6 +124,7 @@ public final class Membership implements AutoCloseable {
    * @param program whether it is a program without a mount, which lends no memory. The service
    *     forgets it when it has ended
    * @param site where the process runs; null: no other process can have this key
+   * @param further the addresses at which it has the same ports too
    */
   public record Identity(
       String name,
@@ -130,7 +133,8 @@ public final class Membership implements AutoCloseable {
       InetSocketAddress data,
       boolean readOnly,
       boolean program,
-      @Nullable ProcessSite site) {
+      @Nullable ProcessSite site,
+      List<InetAddress> further) {
     public Identity(
         String name,
         long key,
@@ -138,7 +142,7 @@ public final class Membership implements AutoCloseable {
         InetSocketAddress data,
         boolean readOnly,
         boolean program) {
-      this(name, key, rpc, data, readOnly, program, null);
+      this(name, key, rpc, data, readOnly, program, null, List.of());
     }
 
     public Identity(String name, long key, InetSocketAddress rpc, InetSocketAddress data) {
@@ -146,7 +150,7 @@ public final class Membership implements AutoCloseable {
     }
 
     public Identity named(String other) {
-      return new Identity(other, key, rpc, data, readOnly, program, site);
+      return new Identity(other, key, rpc, data, readOnly, program, site, further);
     }
   }
 
@@ -233,6 +237,7 @@ public final class Membership implements AutoCloseable {
             .setNode(number)
             .setRpcAddress(Messages.text(identity.rpc))
             .setDataAddress(Messages.text(identity.data))
+            .addAllFurtherIps(MultiLinkTransport.encode(identity.further))
             .setReadOnly(identity.readOnly)
             .setProgram(identity.program)
             .setFollowsFiles(true)

@@ -35,6 +35,7 @@ final class NodeClients implements AutoCloseable {
       throw new RpcException(RpcException.Outcome.NOT_SENT, "the service is closed");
     }
     InetSocketAddress address = Messages.address(node.getRpcAddress());
+    transport.learn(address, node.getFurtherIpsList());
     RpcClient client =
         node.getReadOnly()
             ? readOnlyHosts.computeIfAbsent(address, transport::clientOfReadOnlyHost)

@@ -353,6 +353,7 @@ final class NodeMembership {
               .setName(identity.getName())
               .setRpcAddress(identity.getRpcAddress())
               .setDataAddress(identity.getDataAddress())
+              .addAllFurtherIps(identity.getFurtherIpsList())
               .setAlive(member.isLiving())
               .setReadOnly(identity.getReadOnly())
               .setProgram(identity.getProgram())

@@ -6,7 +6,9 @@ import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
 import io.regionfs.verbs.device.MemoryLock;
+import io.regionfs.verbs.lanes.LanedFabric;
 import java.io.IOException;
+import java.util.List;
 import java.util.Locale;
 
 /**
@@ -46,7 +48,22 @@ public record FabricReport(
         lent.maxExposures(),
         memoryLock(),
         hugePages,
-        listener.connectionsFromOthers());
+        listener.connectionsFromOthers(),
+        lanes());
+  }
+
+  private List<NodeStatus.Lanes> lanes() {
+    return fabric instanceof LanedFabric laned
+        ? laned.traffic().now().stream()
+            .map(
+                use ->
+                    new NodeStatus.Lanes(
+                        use.peer(),
+                        use.lanes(),
+                        use.bytes(),
+                        use.trouble().isEmpty() ? null : use.trouble()))
+            .toList()
+        : List.of();
   }
 
   private static String memoryLock() {

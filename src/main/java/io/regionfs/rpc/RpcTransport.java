@@ -1,11 +1,16 @@
 package io.regionfs.rpc;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import com.google.protobuf.ByteString;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Addressee;
 import io.regionfs.proto.Request;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A way for processes to call each other. */
@@ -50,6 +55,35 @@ public interface RpcTransport extends AutoCloseable {
     return new AddressedClient(
         readOnlyHost ? clientOfReadOnlyHost(address) : client(address),
         Request.newBuilder().setAddressee(addressee).build());
+  }
+
+  /**
+   * The ways to a peer.
+   *
+   * @param further its further addresses, as far as this host has a link to them
+   * @param link the one that works: 0 for the peer's first address, else from 1 in {@code further}
+   */
+  record Route(List<InetAddress> further, int link) {
+    /** This address of the peer, and the same port of its further ones. */
+    public List<InetSocketAddress> beside(InetSocketAddress first) {
+      return Stream.concat(
+              Stream.of(first),
+              further.stream().map(ip -> new InetSocketAddress(ip, first.getPort())))
+          .toList();
+    }
+  }
+
+  /** If there are several links to the peer, looks for one that works, for at most this time. */
+  default Route routeTo(InetSocketAddress peer, Duration deadline) throws InterruptedException {
+    return new Route(List.of(), 0);
+  }
+
+  /** Notes the further addresses of a peer, as messages carry them. */
+  default void learn(InetSocketAddress peer, List<ByteString> furtherIps) {}
+
+  /** Returns a client from whose lists of nodes this transport learns, as it does from its own. */
+  default RpcClient learningFrom(RpcClient service) {
+    return service;
   }
 
   /** Starts a server at this address. Port 0 takes a free port. */

@@ -35,4 +35,20 @@ public record DeviceLimits(
   public boolean isIwarp() {
     return transport.equals(IWARP);
   }
+
+  public DeviceLimits withoutAtomics() {
+    return new DeviceLimits(
+        device,
+        port,
+        transport,
+        Atomics.NONE,
+        registrations,
+        registrationBytes,
+        workRequests,
+        completions,
+        readsAndAtomics,
+        inlineBytes,
+        mtu,
+        onDemandPaging);
+  }
 }

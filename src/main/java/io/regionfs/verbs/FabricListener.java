@@ -2,6 +2,7 @@ package io.regionfs.verbs;
 
 import java.net.InetSocketAddress;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Accepts connections of peers. Over a connection, the peer accesses the memory that this fabric
@@ -29,6 +30,21 @@ public interface FabricListener extends AutoCloseable {
    * @return completes when nothing that they have sent reaches this host's memory any more
    */
   CompletableFuture<Void> fenceAllBut(int node, long process);
+
+  /** The same for the connection with this ticket, if there is one. */
+  CompletableFuture<Void> fence(long ticket);
+
+  /**
+   * Whether a connection ends at a further device, where it needs an {@link #alias} of each key.
+   */
+  default boolean hasOwnKeys(long ticket) {
+    return false;
+  }
+
+  /** Null if the key is withdrawn, or the connection has ended or needs no alias. */
+  default @Nullable MemoryAlias alias(long ticket, int key) {
+    return null;
+  }
 
   @Override
   void close();

@@ -25,7 +25,7 @@ public final class Chaos {
     this.faults = faults;
     this.commands = commands;
     cluster = Cluster.of(commands, hosts, replicas);
-    plan = new Plan(seed, hosts, replicas);
+    plan = new Plan(seed, hosts, replicas, Integer.getInteger("regionfs.links", 1));
     processes = new Processes(commands, hosts, replicas);
   }
 

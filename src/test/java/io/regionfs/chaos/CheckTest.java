@@ -271,7 +271,7 @@ class CheckTest {
   @Test
   void everyPlanOpensWithEveryKindOfFault() {
     for (long seed = 0; seed < 20; seed++) {
-      Plan plan = new Plan(seed, 3, 3);
+      Plan plan = new Plan(seed, 3, 3, 2);
       List<Fault> faults = new ArrayList<>();
       while (plan.isOpening()) {
         faults.addAll(plan.next());

@@ -18,6 +18,9 @@ record Fault(Kind kind, String target, Duration lasts) {
     CUT("cut off"),
     /** For less than a lease, while large appends are under way. */
     BRIEF_CUT("cut off in the middle of transfers"),
+    /** Of a host with two links. It excuses no error. */
+    CUT_FIRST_LINK("without its first link"),
+    CUT_SECOND_LINK("without its second link"),
     /** The network lets little through. */
     SLOW("slowed down"),
     KILL_LEADER("killed as the leader"),

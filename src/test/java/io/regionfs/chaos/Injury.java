@@ -64,6 +64,8 @@ final class Injury implements Callable<String> {
       case PAUSE -> well(commands.cluster("pause", target));
       case CUT -> well(commands.cluster("cut", target));
       case BRIEF_CUT -> cutTransfers(target);
+      case CUT_FIRST_LINK -> cutLink(target, 1);
+      case CUT_SECOND_LINK -> cutLink(target, 2);
       case SLOW -> well(commands.cluster("slow", target));
       case FULL_DISK -> well(commands.cluster("fill", target));
       case FULL_MEMORY -> fillMemory();
@@ -89,6 +91,11 @@ final class Injury implements Callable<String> {
     well(commands.cluster("cut", target));
   }
 
+  private void cutLink(String target, int link) throws IOException, InterruptedException {
+    crew.askForLargeAppends();
+    well(commands.cluster("cut", target, link));
+  }
+
   /** On a slow machine, asking for the leader may time out. Empty if it does each time. */
   private String killLeader() throws IOException, InterruptedException {
     for (int attempt = 1; ; attempt++) {
@@ -103,7 +110,8 @@ final class Injury implements Callable<String> {
     switch (fault.kind()) {
       case KILL, POWER_OFF, KILL_LEADER -> start(target);
       case PAUSE -> well(commands.cluster("resume", target));
-      case CUT, BRIEF_CUT, SLOW, FULL_DISK -> well(commands.cluster("heal", target));
+      case CUT, BRIEF_CUT, CUT_FIRST_LINK, CUT_SECOND_LINK, SLOW, FULL_DISK ->
+          well(commands.cluster("heal", target));
       case FULL_MEMORY -> well(commands.run(MINUTE, "rm", "-f", filler()));
       case MOVE, TRANSFER -> {}
       case DRAIN -> move("drain", "--undo", "host-" + target, another());

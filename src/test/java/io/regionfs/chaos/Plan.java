@@ -53,17 +53,24 @@ final class Plan {
           Kind.KILL_LEADER,
           Kind.KILL_LEADER);
 
+  private static final List<Kind> OF_LINKS = List.of(Kind.CUT_FIRST_LINK, Kind.CUT_SECOND_LINK);
+
   private final Random random;
+  private final int links;
   private final int hosts;
   private final int replicas;
   private final Deque<List<Fault>> opening = new ArrayDeque<>();
 
-  Plan(long seed, int hosts, int replicas) {
+  Plan(long seed, int hosts, int replicas, int links) {
+    this.links = links;
     random = new Random(seed);
     this.hosts = hosts;
     this.replicas = replicas;
     // First, while every host is the home of files of each place.
     opening.add(List.of(ofNode(Kind.POWER_OFF, anyHost())));
+    if (links > 1) {
+      OF_LINKS.forEach(kind -> opening.add(List.of(ofNode(kind, anyHost()))));
+    }
     List<Kind> ofNodes = shuffled(OF_NODES);
     List<Kind> ofReplicas = shuffled(OF_REPLICAS);
     for (int step = 0; step < Math.max(ofNodes.size(), ofReplicas.size()); step++) {
@@ -96,6 +103,9 @@ final class Plan {
     int host = anyHost();
     if (random.nextInt(STEPS_PER_POWER_LOSS) == 0) {
       return List.of(ofNode(Kind.POWER_OFF, host));
+    }
+    if (links > 1 && random.nextInt(3) == 0) {
+      return List.of(ofNode(any(OF_LINKS), host));
     }
     int other = 1 + (host + random.nextInt(hosts - 1)) % hosts;
     Fault first = ofNode(any(OF_NODES), host);

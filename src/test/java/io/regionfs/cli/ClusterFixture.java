@@ -85,6 +85,12 @@ final class ClusterFixture implements AutoCloseable {
     return new ClusterFixture(hosts, 1, List.of("--memory", memory));
   }
 
+  /** Hosts with several interfaces, and a secret. */
+  static ClusterFixture withLinks(int hosts, int links, Object... mountOptions)
+      throws IOException, InterruptedException {
+    return new ClusterFixture(hosts, 1, List.of("--secret", "--links", links), mountOptions);
+  }
+
   /** Hosts that know a secret, which is in {@link #secret}. */
   static ClusterFixture withSecret(int hosts, int replicas)
       throws IOException, InterruptedException {

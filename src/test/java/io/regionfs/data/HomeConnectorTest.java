@@ -18,7 +18,7 @@ import io.regionfs.rpc.ClusterMember;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
-import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
@@ -72,7 +72,7 @@ class HomeConnectorTest {
     lifetimes.close();
   }
 
-  private DarpcTransport transport() throws IOException {
+  private RpcTransport transport() throws IOException {
     return lifetimes.add("calls", RpcTransports.over(device, ClusterSecret.in(null)));
   }
 
@@ -108,7 +108,7 @@ class HomeConnectorTest {
                 Metadata.class.getClassLoader(),
                 new Class<?>[] {Metadata.class},
                 (proxy, method, arguments) -> node.get());
-    DarpcTransport transport = transport();
+    RpcTransport transport = transport();
     transport.joinedAs(self);
     Fabric own = lifetimes.add("fabric", device.open());
     return lifetimes.add(

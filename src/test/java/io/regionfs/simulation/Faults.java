@@ -303,6 +303,11 @@ final class Faults {
   }
 
   private void inflict(Kind kind, Host host, Host peer) {
+    if (network.lanes.links() > 1 && scheduler.oneIn(3)) {
+      int link = scheduler.random.nextInt(network.lanes.links());
+      lasting("link " + link + " of " + host + " is cut", network.cutLink(host.name, link));
+      return;
+    }
     SimulatedProcess process = host.process();
     switch (kind) {
       case ISOLATION -> lose(host, "is cut off", separate(host, cluster.hosts()));

@@ -1,6 +1,7 @@
 package io.regionfs.simulation;
 
 import io.regionfs.auth.NobodyListensException;
+import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -11,9 +12,15 @@ import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.rpc.links.MultiLinkTransport;
+import io.regionfs.verbs.lanes.LaneOptions;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -81,13 +88,19 @@ public final class Network {
 
   private record Direction(String from, String to) {}
 
+  private record Link(String host, int number) {}
+
   private record Question(String from, String to, long inode, Enum<?> kind) {}
+
+  /** Of the processes that start from now on. */
+  LaneOptions lanes = LaneOptions.ONE;
 
   final Triggers triggers;
   private final Scheduler scheduler;
   private final Map<InetSocketAddress, Server> servers = new HashMap<>();
   final Map<InetSocketAddress, SimulatedListener> listeners = new HashMap<>();
   private final List<Direction> cuts = new ArrayList<>();
+  private final List<Link> cutLinks = new ArrayList<>();
   private final List<Direction> refusedCalls = new ArrayList<>();
   private final List<Interceptor> interceptors = new ArrayList<>();
   private final List<String> isolated = new ArrayList<>();
@@ -129,6 +142,22 @@ public final class Network {
   public Runnable isolate(String host) {
     isolated.add(host);
     return () -> isolated.remove(host);
+  }
+
+  /** Cuts one of a host's links, which are numbered from 0. Returns what heals it. */
+  Runnable cutLink(String host, int number) {
+    Link link = new Link(host, number);
+    cutLinks.add(link);
+    return () -> cutLinks.remove(link);
+  }
+
+  /** All hosts have the same addresses, and differ in their ports. */
+  static InetAddress addressOfLink(int number) {
+    return new InetSocketAddress("127.0.0." + (number + 1), 0).getAddress();
+  }
+
+  static int linkOf(InetSocketAddress address) {
+    return address.getAddress().getAddress()[3] - 1;
   }
 
   /** As a firewall does: calls in the other direction work, with their replies. */
@@ -236,6 +265,12 @@ public final class Network {
             || cuts.contains(new Direction(from, to)));
   }
 
+  boolean passes(String from, String to, int link) {
+    boolean isCut =
+        cutLinks.contains(new Link(from, link)) || cutLinks.contains(new Link(to, link));
+    return passes(from, to) && (from.equals(to) || !isCut);
+  }
+
   boolean connects(String one, String other) {
     return passes(one, other) && passes(other, one);
   }
@@ -254,7 +289,8 @@ public final class Network {
   }
 
   /** The message meets the faults that have begun until it arrives. */
-  private void send(SimulatedProcess from, SimulatedProcess to, long extraNanos, Runnable arrival) {
+  private void send(
+      SimulatedProcess from, SimulatedProcess to, int link, long extraNanos, Runnable arrival) {
     long delay = extraNanos + delayNanos(from.host, to.host);
     if (delaysOneIn != 0 && scheduler.oneIn(delaysOneIn)) {
       delay += scheduler.someNanos(Duration.ofMillis(2), Duration.ofMillis(400));
@@ -265,9 +301,9 @@ public final class Network {
     to.after(
         delay,
         () -> {
-          if (!passes(from.host, to.host)) {
+          if (!passes(from.host, to.host, link)) {
             if (!scheduler.oneIn(cutLosesOneIn)) {
-              scheduler.after(HELD_FOR.toNanos(), () -> send(from, to, 0, arrival));
+              scheduler.after(HELD_FOR.toNanos(), () -> send(from, to, link, 0, arrival));
             }
           } else if (!losesPacket() && !(from.isDead() && scheduler.oneIn(2))) {
             arrival.run();
@@ -313,7 +349,12 @@ public final class Network {
     String to = server.process.host;
     RpcHandler route =
         (request, responder) ->
-            send(from, server.process, lagNanos(request), () -> server.handle(request, responder));
+            send(
+                from,
+                server.process,
+                linkOf(server.address),
+                lagNanos(request),
+                () -> server.handle(request, responder));
     for (int i = interceptors.size() - 1; i >= 0; i--) {
       Interceptor interceptor = interceptors.get(i);
       RpcHandler next = route;
@@ -357,6 +398,7 @@ public final class Network {
                 send(
                     server.process,
                     caller,
+                    linkOf(peer),
                     backOffNanos(call, answer),
                     () -> reply.complete(answer));
               }
@@ -405,6 +447,16 @@ public final class Network {
     }
   }
 
+  @SuppressWarnings("MustBeClosedChecker") // it ends with its process
+  RpcServer serveOnAllLinks(
+      SimulatedProcess process, InetSocketAddress address, RpcHandler handler) {
+    try {
+      return transportOf(process).serve(address, handler);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   RpcServer serve(SimulatedProcess process, InetSocketAddress address, RpcHandler handler) {
     Server server = new Server(process, address, handler);
     servers.put(address, server);
@@ -412,6 +464,17 @@ public final class Network {
   }
 
   RpcTransport transportOf(SimulatedProcess process) {
+    RpcTransport one = transportOfLink(process);
+    return lanes.links() == 1
+        ? one
+        : new MultiLinkTransport(
+            process,
+            Collections.nCopies(lanes.links(), one),
+            lanes.furtherAddresses(),
+            Messages::address);
+  }
+
+  private RpcTransport transportOfLink(SimulatedProcess process) {
     return new RpcTransport() {
       private @Nullable ClusterMember member;
 

@@ -151,7 +151,15 @@ public final class NodeHost extends Host {
             transports,
             transports.metadata(cluster.service()),
             dispatcher,
-            new Membership.Identity(name, key, address, data, flags.readOnlyHost(), false, site),
+            new Membership.Identity(
+                name,
+                key,
+                address,
+                data,
+                flags.readOnlyHost(),
+                false,
+                site,
+                cluster.network.lanes.furtherAddresses()),
             null);
     session.identify(dispatcher, listener);
     LentMemoryOptions options =

@@ -37,7 +37,7 @@ public final class ReplicaHost extends Host {
             network.transportOf(started),
             new CompositeMeterRegistry());
     var unused =
-        network.serve(
+        network.serveOnAllLinks(
             started,
             address,
             (request, responder) -> {

@@ -10,6 +10,8 @@ import io.regionfs.model.NodeId;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.lanes.LaneOptions;
+import io.regionfs.verbs.lanes.LanedFabric;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -68,10 +70,16 @@ public final class SimulatedCluster implements AutoCloseable {
   }
 
   SimulatedCluster(Scheduler scheduler, int replicaCount, Duration sharedPause) throws IOException {
+    this(scheduler, replicaCount, sharedPause, LaneOptions.ONE);
+  }
+
+  SimulatedCluster(Scheduler scheduler, int replicaCount, Duration sharedPause, LaneOptions lanes)
+      throws IOException {
     this.scheduler = scheduler;
     directory = Files.createTempDirectory(TMPFS, "regionfs-simulation");
     logs = new LogCapture(scheduler);
     network = new Network(scheduler);
+    network.lanes = lanes;
     consensus = new Consensus(scheduler, network);
     Atomics atomics = scheduler.oneOf(List.of(Atomics.values()));
     device = new SimulatedFabric.Device(atomics, atomics != Atomics.GLOBAL);
@@ -97,10 +105,20 @@ public final class SimulatedCluster implements AutoCloseable {
     return replicas.stream().map(host -> host.address).toList();
   }
 
+  /** A host has a card for each link, or one software device for all. */
+  private Fabric fabricOf(SimulatedProcess process) {
+    LaneOptions lanes = network.lanes;
+    List<Fabric> devices =
+        Stream.<Fabric>generate(
+                () -> new SimulatedFabric(scheduler, network, process, device, keys))
+            .limit(device.worksAlone() ? lanes.links() : 1)
+            .toList();
+    return lanes.lanes() == 1 ? devices.get(0) : new LanedFabric(devices, lanes);
+  }
+
   Transports transportsOf(SimulatedProcess process, @Nullable Duration timeout) {
-    Fabric fabric =
-        process.lifetimes.add(
-            "fabric", new SimulatedFabric(scheduler, network, process, device, keys));
+
+    Fabric fabric = process.lifetimes.add("fabric", fabricOf(process));
     return new Transports(
         process, process.lifetimes, fabric, network.transportOf(process), timeout);
   }

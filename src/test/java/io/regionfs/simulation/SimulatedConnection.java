@@ -39,8 +39,9 @@ final class SimulatedConnection implements Connection {
     this.fabric = fabric;
     this.process = fabric.process;
     this.peer = peer;
-    forth = new Wire(fabric, peer.fabric);
-    back = new Wire(peer.fabric, fabric);
+    int link = Network.linkOf(peer.address());
+    forth = new Wire(fabric, peer.fabric, link);
+    back = new Wire(peer.fabric, fabric, link);
     ticket = scheduler.random.nextLong() | 1;
   }
 

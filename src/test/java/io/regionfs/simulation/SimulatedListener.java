@@ -79,6 +79,15 @@ final class SimulatedListener implements FabricListener {
   }
 
   @Override
+  public CompletableFuture<Void> fence(long ticket) {
+    SimulatedConnection connection = accepted.get(ticket);
+    if (connection != null) {
+      drop(connection);
+    }
+    return CompletableFuture.completedFuture(null);
+  }
+
+  @Override
   public void close() {
     closed = true;
     List.copyOf(accepted.values()).forEach(this::drop);

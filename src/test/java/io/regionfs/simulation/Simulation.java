@@ -3,6 +3,7 @@ package io.regionfs.simulation;
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.model.InodeId;
 import io.regionfs.store.LentMemory;
+import io.regionfs.verbs.lanes.LaneOptions;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -46,6 +47,7 @@ final class Simulation {
           new SimulatedFabric.Keys(scheduler.oneOf(List.of(4, 32)), 256 << 10, Long.MAX_VALUE);
     }
     scheduler.story.tell("", features + ", " + cluster.device + ", " + cluster.keys);
+    scheduler.story.tell("", cluster.network.lanes.toString());
     for (int i = 0; i < features.nodes(); i++) {
       List<String> options = scheduler.oneIn(5) ? List.of("dirsync") : List.of();
       cluster.newHost(features.memoryBytes(), options).onStart(programs::startOn);
@@ -58,7 +60,7 @@ final class Simulation {
     Story story = scheduler.story;
     Duration sharedPause = Duration.ofMillis(scheduler.oneOf(List.of(1, 50, 1000)));
     try (SimulatedCluster cluster =
-        new SimulatedCluster(scheduler, scheduler.oneIn(5) ? 1 : 3, sharedPause)) {
+        new SimulatedCluster(scheduler, scheduler.oneIn(5) ? 1 : 3, sharedPause, lanesOf(seed))) {
       try {
         new Simulation(cluster).run();
       } catch (RuntimeException | AssertionError e) {
@@ -69,6 +71,14 @@ final class Simulation {
       }
       return new Outcome(story.trace(), Duration.ofNanos(scheduler.now()), story.failure());
     }
+  }
+
+  /** One seed in five has lanes. Slices are small, so that most transfers use several. */
+  private static LaneOptions lanesOf(long seed) {
+    if (seed % 5 != 0) {
+      return LaneOptions.ONE;
+    }
+    return new LaneOptions(seed % 3 == 0 ? List.of() : List.of(Network.addressOfLink(1)), 2, 512);
   }
 
   /**

@@ -15,12 +15,14 @@ final class Wire {
   private final SimulatedFabric from;
   private final SimulatedFabric to;
   private final Deque<Packet> packets = new ArrayDeque<>();
+  private final int link;
   private boolean moving;
 
   /** When the bytes that were sent so far have left. */
   private long freeAt;
 
-  Wire(SimulatedFabric from, SimulatedFabric to) {
+  Wire(SimulatedFabric from, SimulatedFabric to, int link) {
+    this.link = link;
     this.scheduler = from.scheduler;
     this.network = from.network;
     this.from = from;
@@ -49,7 +51,7 @@ final class Wire {
   /** The kernel answers for a dead process. */
   boolean delivers() {
     boolean receives = to.process.isRunning() || to.process.isDead() || to.device.worksAlone();
-    return receives && network.passes(from.process.host, to.process.host);
+    return receives && network.passes(from.process.host, to.process.host, link);
   }
 
   private void deliver() {

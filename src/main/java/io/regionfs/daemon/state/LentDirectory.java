@@ -149,7 +149,7 @@ public final class LentDirectory implements AutoCloseable {
               + "): as root, mount -t tmpfs -o huge=always,size=SIZE tmpfs DIR, and --memory-dir"
               + " DIR");
     }
-    PinBudget pins = PinBudget.of(budget, device, node.fabric().pinning());
+    PinBudget pins = PinBudget.of(budget, device, node.fabric());
     return new LentDirectory(
         base,
         new LentMemoryOptions(

@@ -3,6 +3,7 @@ package io.regionfs.daemon.state;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.MemoryLock;
+import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.Pinning;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -25,9 +26,13 @@ record PinBudget(long bytes, int registrations) {
    */
   private static final int KEYS_PER_BYTE = 4;
 
-  static PinBudget of(long lentBytes, @Nullable DeviceLimits device, Pinning pinning)
+  static PinBudget of(long lentBytes, @Nullable DeviceLimits device, FabricRequest fabric)
       throws IOException {
-    return of(lentBytes, device, pinning, MemoryLock.ofThisProcess());
+    return of(
+        lentBytes,
+        device,
+        fabric.pinning(),
+        MemoryLock.ofThisProcess().sharedBy(fabric.lanes().links()));
   }
 
   /**

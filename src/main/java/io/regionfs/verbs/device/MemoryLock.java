@@ -61,4 +61,9 @@ public record MemoryLock(long bytes, boolean privileged) {
     return "raise it: 'memlock' in /etc/security/limits.conf and log in again, LimitMEMLOCK=infinity"
         + " in a systemd unit, --ulimit memlock=-1 for a container";
   }
+
+  /** The share of each of so many devices. Memory counts once for each registration. */
+  public MemoryLock sharedBy(int devices) {
+    return bytes == Long.MAX_VALUE ? this : new MemoryLock(bytes / devices, privileged);
+  }
 }

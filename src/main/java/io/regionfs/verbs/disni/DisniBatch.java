@@ -73,6 +73,7 @@ final class DisniBatch implements Batch {
 
   private final boolean hasAtomics;
   private final @Nullable Sink sink;
+  private final boolean reordersWrites;
   private int operations;
   private int requests;
   private long shape;
@@ -81,9 +82,11 @@ final class DisniBatch implements Batch {
 
   /**
    * @param hasAtomics whether the device that carries out the batch has atomics
-   * @param sink null if the transport places writes in order, and before they complete
+   * @param sink null if no read has to follow the write that ends a batch
+   * @param reordersWrites whether one has to be between two writes, too
    */
-  DisniBatch(boolean hasAtomics, @Nullable Sink sink) {
+  DisniBatch(boolean hasAtomics, @Nullable Sink sink, boolean reordersWrites) {
+    this.reordersWrites = reordersWrites;
     this.hasAtomics = hasAtomics;
     this.sink = sink;
   }
@@ -164,7 +167,7 @@ final class DisniBatch implements Batch {
       long localAddress, int localKey, long remoteAddress, int remoteKey, int length) {
     requirePositive(length);
     requireRoom();
-    boolean unused = readBehindWrite();
+    boolean unused = reordersWrites && readBehindWrite();
     writePart(localAddress, localKey, remoteAddress, remoteKey, length);
   }
 

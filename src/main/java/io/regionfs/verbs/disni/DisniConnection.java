@@ -126,7 +126,8 @@ final class DisniConnection implements Connection {
   public Batch newBatch() {
     return new DisniBatch(
         fabric.limits().atomics() != Atomics.NONE,
-        fabric.limits().isIwarp() ? fabric.heartbeats().sink() : null);
+        fabric.flushesWrites() ? fabric.heartbeats().sink() : null,
+        fabric.limits().isIwarp());
   }
 
   @Override

@@ -57,6 +57,7 @@ public final class DisniFabric implements Fabric {
   private final Connector connector = new Connector(this::make);
   private final Thread keeper;
   private final @Nullable DeviceEvents events;
+  private volatile boolean flushesWrites;
 
   @SuppressWarnings("MustBeClosedChecker") // closed in close()
   private DisniFabric(
@@ -140,6 +141,18 @@ public final class DisniFabric implements Fabric {
     return fabric;
   }
 
+  /**
+   * Lets batches complete only when their writes have left the peer's card. A card acknowledges a
+   * write earlier, so an operation on another queue pair could overtake it.
+   */
+  void flushWrites() {
+    flushesWrites = true;
+  }
+
+  boolean flushesWrites() {
+    return flushesWrites || limits.isIwarp();
+  }
+
   IbvContext context() {
     return device.context();
   }
@@ -199,7 +212,7 @@ public final class DisniFabric implements Fabric {
   @Override
   @MustBeClosed
   public RegisteredMemory register(long address, long length, Access access) throws IOException {
-    return register(registrar(access), address, length, access, false);
+    return register(registrar(access), address, length, access, Pages.OTHER);
   }
 
   @Override
@@ -207,26 +220,48 @@ public final class DisniFabric implements Fabric {
   public RegisteredMemory registerResident(long address, long length, Access access)
       throws IOException {
     return register(
-        registrar(access).resident(MemoryLock.ofThisProcess()), address, length, access, false);
+        registrar(access).resident(MemoryLock.ofThisProcess()),
+        address,
+        length,
+        access,
+        Pages.OTHER);
   }
 
   @Override
   @MustBeClosed
   public RegisteredMemory registerFile(long address, long length, Access access)
       throws IOException {
-    return register(registrar(access), address, length, access, true);
+    return register(registrar(access), address, length, access, Pages.OF_FILE);
+  }
+
+  @Override
+  @MustBeClosed
+  public RegisteredMemory registerSparse(long address, long length, Access access)
+      throws IOException {
+    return register(registrar(access), address, length, access, Pages.WITH_HOLES);
+  }
+
+  private enum Pages {
+    OF_FILE,
+    /** Of a file too. Prefetching would fill the holes. */
+    WITH_HOLES,
+    OTHER
   }
 
   @MustBeClosed
   private RegisteredMemory register(
-      Registrar with, long address, long length, Access access, boolean ofFile) throws IOException {
+      Registrar with, long address, long length, Access access, Pages pages) throws IOException {
     if (address == 0 || length <= 0 || length > MAX_REGISTRATION_BYTES) {
       throw new IllegalArgumentException(
           "cannot register " + length + " bytes at " + Long.toHexString(address));
     }
     requireOpen();
     Registration registration =
-        with.register(address, length, access, ofFile, memory.size(), registeredBytes.get());
+        with.register(
+            address, length, access, pages != Pages.OTHER, memory.size(), registeredBytes.get());
+    if (pages != Pages.WITH_HOLES) {
+      with.prefetch(registration.region(), access);
+    }
     return counted(new DisniMemory(this, registration, address, length, access));
   }
 

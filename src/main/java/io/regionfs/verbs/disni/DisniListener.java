@@ -141,8 +141,16 @@ final class DisniListener implements FabricListener {
 
   @Override
   public CompletableFuture<Void> fenceAllBut(int node, long process) {
-    List<AcceptedConnection> others =
-        accepted.values().stream().filter(one -> one.isOfOtherProcess(node, process)).toList();
+    return fenceIf(one -> one.isOfOtherProcess(node, process));
+  }
+
+  @Override
+  public CompletableFuture<Void> fence(long ticket) {
+    return fenceIf(one -> one.ticket == ticket);
+  }
+
+  private CompletableFuture<Void> fenceIf(Predicate<AcceptedConnection> condition) {
+    List<AcceptedConnection> others = accepted.values().stream().filter(condition).toList();
     others.forEach(AcceptedConnection::fail);
     return CompletableFuture.allOf(
         others.stream().map(one -> one.gone).toArray(CompletableFuture<?>[]::new));

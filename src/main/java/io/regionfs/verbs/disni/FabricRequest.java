@@ -3,6 +3,7 @@ package io.regionfs.verbs.disni;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.tls.Encryption;
 import io.regionfs.verbs.device.DeviceName;
+import io.regionfs.verbs.lanes.LaneOptions;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -23,7 +24,8 @@ public record FabricRequest(
     @Nullable DeviceName device,
     Pinning pinning,
     boolean encrypts,
-    @Nullable Integer trafficClass) {
+    @Nullable Integer trafficClass,
+    LaneOptions lanes) {
   /** The values of the option {@code --fabric}. */
   public enum Wish {
     /** An RDMA device if one serves the address, else the software device. */
@@ -45,7 +47,7 @@ public record FabricRequest(
 
   /** Asks for a device that does not encrypt. */
   public FabricRequest(Wish wish, @Nullable DeviceName device, Pinning pinning) {
-    this(wish, device, pinning, false, null);
+    this(wish, device, pinning, false, null, LaneOptions.ONE);
   }
 
   public static FabricRequest soft() {
@@ -57,11 +59,15 @@ public record FabricRequest(
   }
 
   public FabricRequest with(Pinning chosen) {
-    return new FabricRequest(wish, device, chosen, encrypts, trafficClass);
+    return new FabricRequest(wish, device, chosen, encrypts, trafficClass, lanes);
+  }
+
+  public FabricRequest with(LaneOptions chosen) {
+    return new FabricRequest(wish, device, pinning, encrypts, trafficClass, chosen);
   }
 
   public FabricRequest encrypted(boolean chosen) {
-    return new FabricRequest(wish, device, pinning, chosen, trafficClass);
+    return new FabricRequest(wish, device, pinning, chosen, trafficClass, lanes);
   }
 
   /**
@@ -90,6 +96,12 @@ public record FabricRequest(
     }
     if (trafficClass != null) {
       words.addAll(List.of("--traffic-class", trafficClass.toString()));
+    }
+    lanes
+        .furtherAddresses()
+        .forEach(ip -> words.addAll(List.of("--also-listen", ip.getHostAddress())));
+    if (lanes.lanesPerLink() > 1) {
+      words.addAll(List.of("--lanes", String.valueOf(lanes.lanesPerLink())));
     }
     if (encrypts) {
       words.add("--encrypt");

@@ -8,11 +8,17 @@ import io.regionfs.verbs.device.Candidates;
 import io.regionfs.verbs.device.DeviceName;
 import io.regionfs.verbs.device.RdmaDevice;
 import io.regionfs.verbs.device.RdmaDevices;
+import io.regionfs.verbs.lanes.LaneOptions;
+import io.regionfs.verbs.lanes.LanedFabric;
 import io.regionfs.verbs.soft.SoftDevice;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,7 +49,8 @@ public record FabricSelection(
     @Nullable DeviceLimits limits,
     boolean isEncrypted,
     String description,
-    String warning) {
+    String warning,
+    LaneOptions lanes) {
   private static final Logger LOG = LoggerFactory.getLogger(FabricSelection.class);
 
   /** The kinds of devices. */
@@ -74,6 +81,7 @@ public record FabricSelection(
               ? soft(options, at, "as asked")
               : automatic(at, request, options);
     }
+    chosen = chosen.with(request.lanes());
     if (chosen.warning.isEmpty()) {
       LOG.info("Fabric: {}", chosen.description);
     } else {
@@ -121,11 +129,54 @@ public record FabricSelection(
         null,
         options.encryption() != null,
         (options.encryption() == null ? "soft (" : "soft, encrypted (") + reason + ")",
-        "");
+        "",
+        LaneOptions.ONE);
+  }
+
+  private FabricSelection with(LaneOptions wanted) throws IOException {
+    StringBuilder text = new StringBuilder(description);
+    Set<InetAddress> seen = new HashSet<>(Set.of(address));
+    for (InetAddress further : wanted.furtherAddresses()) {
+      if (!seen.add(further) || further.isLoopbackAddress() != address.isLoopbackAddress()) {
+        throw new IOException(
+            "--also-listen %s is no further link beside %s: give --listen and --also-listen one address of each network"
+                .formatted(further.getHostAddress(), address.getHostAddress()));
+      }
+      text.append(", also ")
+          .append(limits == null ? "" : deviceLike(limits, further) + " ")
+          .append("at ")
+          .append(further.getHostAddress());
+    }
+    return new FabricSelection(
+        device, address, pinning, limits, isEncrypted, text.toString(), warning, wanted);
+  }
+
+  /** The name of the device at a further address. The limits of the first device hold for all. */
+  private static String deviceLike(DeviceLimits first, InetAddress address) throws IOException {
+    String cure =
+        "--also-listen %s needs an RDMA device of the same kind as %s"
+            .formatted(address.getHostAddress(), first.device());
+    DeviceLimits found;
+    try {
+      found = NativeDevice.at(address);
+    } catch (IOException e) {
+      throw new IOException(cure + ": " + e.getMessage(), e);
+    }
+    if (!found.transport().equals(first.transport())
+        || found.onDemandPaging() != first.onDemandPaging()) {
+      throw new IOException(cure + ", not " + found.device());
+    }
+    return found.device() + ":" + found.port();
+  }
+
+  /** Those of all links. */
+  public List<InetAddress> addresses() {
+    return Stream.concat(Stream.of(address), lanes.furtherAddresses().stream()).toList();
   }
 
   private FabricSelection warning(String text) {
-    return new FabricSelection(device, address, pinning, limits, isEncrypted, description, text);
+    return new FabricSelection(
+        device, address, pinning, limits, isEncrypted, description, text, lanes);
   }
 
   private static FabricSelection verbs(
@@ -151,7 +202,14 @@ public record FabricSelection(
                 + " cannot encrypt (--fabric soft can)"
             : "";
     return new FabricSelection(
-        Device.VERBS, address, request.pinning(), limits, false, description, warning);
+        Device.VERBS,
+        address,
+        request.pinning(),
+        limits,
+        false,
+        description,
+        warning,
+        LaneOptions.ONE);
   }
 
   /**
@@ -187,7 +245,23 @@ public record FabricSelection(
 
   /** Opens the fabric of the chosen device. Only peers that know the secret can connect. */
   @MustBeClosed
+  @SuppressWarnings("MustBeClosedChecker") // closed by the result, or here
   public Fabric open(ClusterSecret secret) throws IOException {
-    return DisniFabric.open(address, description, pinning, HeartbeatTimes.DEFAULT, secret);
+    List<InetAddress> places = device == Device.SOFT ? List.of(address) : addresses();
+    List<Fabric> devices = new ArrayList<>();
+    try {
+      for (InetAddress place : places) {
+        DisniFabric opened =
+            DisniFabric.open(place, description, pinning, HeartbeatTimes.DEFAULT, secret);
+        devices.add(opened);
+        if (device == Device.VERBS && lanes.lanes() > 1) {
+          opened.flushWrites();
+        }
+      }
+    } catch (IOException e) {
+      devices.forEach(Fabric::close);
+      throw e;
+    }
+    return lanes.lanes() == 1 ? devices.get(0) : new LanedFabric(devices, lanes);
   }
 }

@@ -9,7 +9,7 @@ import io.regionfs.posix.Memory;
  * that takes completions off the queue completes it, as it does other batches.
  */
 final class Heartbeat {
-  private final DisniBatch batch = new DisniBatch(false, null);
+  private final DisniBatch batch = new DisniBatch(false, null, false);
   private final HeartbeatTable table;
   private final long words;
   private final HeartbeatTimes times;

@@ -92,11 +92,7 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
           length + " bytes are more than device " + limits.device() + " registers at a time");
     }
     try {
-      Registration made = register(address, (int) length, access, ofFile);
-      if (onDemand && access != Access.LOCAL) {
-        prefetch(made.region(), access == Access.REMOTE_WRITE);
-      }
-      return made;
+      return register(address, (int) length, access, ofFile);
     } catch (IOException e) {
       throw new IOException(
           length
@@ -112,7 +108,11 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
   }
 
   /** A peer is about to use the memory, and each page fault would stop its queue pair. */
-  private static void prefetch(IbvMr region, boolean write) {
+  void prefetch(IbvMr region, Access access) {
+    if (!onDemand || access == Access.LOCAL) {
+      return;
+    }
+    boolean write = access == Access.REMOTE_WRITE;
     try {
       NativeVerbs.prefetch(
           ((NatObject) region).getObjId(), region.getAddr(), region.getLength(), write);

@@ -1,0 +1,138 @@
+package io.regionfs.rpc.links;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.ByteString;
+import io.regionfs.model.SocketName;
+import io.regionfs.proto.Ping;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcException;
+import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Knows which link to a peer works. A check pings the peer in the background. The link changes only
+ * if the peer answers over another one and still not over this one, so a busy peer changes nothing.
+ * Thread-safe.
+ */
+final class PeerLinks implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(PeerLinks.class);
+  private static final Request PING =
+      Request.newBuilder().setPing(Ping.getDefaultInstance()).build();
+
+  /** A link is suspect after so long without an answer. */
+  static final Duration SILENCE = Duration.ofMillis(400);
+
+  final List<ByteString> ips;
+  private final Environment environment;
+  private final List<RpcTransport> transports;
+  private final List<InetAddress> further;
+  private final List<InetSocketAddress> addresses;
+  private volatile int link;
+
+  /** Pings have connections of their own, so they do not wait behind calls. */
+  @GuardedBy("this")
+  private final Map<Integer, RpcClient> pings = new HashMap<>();
+
+  @GuardedBy("this")
+  private CompletableFuture<Void> check = CompletableFuture.completedFuture(null);
+
+  PeerLinks(
+      Environment environment,
+      List<RpcTransport> transports,
+      InetSocketAddress peer,
+      List<ByteString> ips)
+      throws UnknownHostException {
+    this.environment = environment;
+    this.transports = transports;
+    this.ips = ips;
+    further = new ArrayList<>();
+    for (ByteString ip : ips.subList(0, Math.min(ips.size(), transports.size() - 1))) {
+      further.add(InetAddress.getByAddress(ip.toByteArray()));
+    }
+    addresses = route().beside(peer);
+  }
+
+  int link() {
+    return link;
+  }
+
+  RpcTransport.Route route() {
+    return new RpcTransport.Route(further, link);
+  }
+
+  InetSocketAddress address(int over) {
+    return addresses.get(over);
+  }
+
+  /** Begins a check, unless one is under way. The result completes at its end. */
+  @CanIgnoreReturnValue
+  synchronized CompletableFuture<Void> check(boolean readOnlyHost) {
+    if (check.isDone()) {
+      CompletableFuture<Void> done = new CompletableFuture<>();
+      check = done;
+      environment.execute(
+          () -> {
+            try {
+              findLink(readOnlyHost);
+            } catch (InterruptedException e) {
+              Thread.currentThread().interrupt();
+            } finally {
+              done.complete(null);
+            }
+          });
+    }
+    return check;
+  }
+
+  private void findLink(boolean readOnlyHost) throws InterruptedException {
+    int used = link;
+    if (answers(used, readOnlyHost)) {
+      return;
+    }
+    for (int other = 0; other < addresses.size(); other++) {
+      if (other != used && answers(other, readOnlyHost)) {
+        if (!answers(used, readOnlyHost)) {
+          LOG.warn(
+              "{} does not answer: calls go to {} now",
+              SocketName.of(address(used)),
+              SocketName.of(address(other)));
+          link = other;
+          pinger(used, readOnlyHost).hangUp();
+        }
+        return;
+      }
+    }
+  }
+
+  private boolean answers(int over, boolean readOnlyHost) throws InterruptedException {
+    try {
+      return pinger(over, readOnlyHost).call(PING, SILENCE).getErrno() == 0;
+    } catch (RpcException e) {
+      LOG.debug("No answer from {}: {}", address(over), e.getMessage());
+      return false;
+    }
+  }
+
+  private synchronized RpcClient pinger(int over, boolean readOnlyHost) {
+    return pings.computeIfAbsent(
+        over, key -> FailOverClient.open(transports.get(over), address(over), readOnlyHost));
+  }
+
+  @Override
+  public synchronized void close() {
+    pings.values().forEach(RpcClient::close);
+  }
+}
