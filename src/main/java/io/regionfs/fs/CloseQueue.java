@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * <ul>
  *   <li>at once, in the caller's thread;
  *   <li>many in one call, for opens that the service has made on behalf of this node, and for
- *       {@link WrittenCloses};
+ *       {@link DeferredCloses};
  *   <li>again every second, if the service could not be reached.
  * </ul>
  *
@@ -115,7 +115,12 @@ final class CloseQueue implements AutoCloseable {
     }
   }
 
-  private void unsettled(OpenInode inode, FsException e) {
+  void onSettled(OpenInode inode) {
+    settled.accept(inode);
+  }
+
+  /** Tries again in a second. */
+  void unsettled(OpenInode inode, FsException e) {
     LOG.warn("the close of inode {} is not settled yet: {}", inode.id(), e.getMessage());
     later(() -> settle(inode));
   }

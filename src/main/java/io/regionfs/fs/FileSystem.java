@@ -32,6 +32,14 @@ public interface FileSystem {
   /** The attributes of a name. The caller handles {@code "."} and {@code ".."}. */
   Attributes lookup(InodeId parent, Name name);
 
+  /**
+   * Whether the name certainly did not exist when the caller read the {@link #attributes} of its
+   * directory, or later. That is enough for a path walk, which has just checked its permissions.
+   */
+  default boolean wasAbsent(InodeId parent, Name name) {
+    return false;
+  }
+
   /** As {@link #lookup}, but it asks no home, and the kernel does not hear of it. */
   default InodeId inodeOf(InodeId parent, Name name) {
     return lookup(parent, name).inode();

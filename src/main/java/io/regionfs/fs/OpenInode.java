@@ -6,6 +6,7 @@ import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
+import io.regionfs.meta.Holding;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Metadata.Closing;
 import io.regionfs.meta.Metadata.Removal;
@@ -59,6 +60,9 @@ final class OpenInode {
 
   private volatile boolean joinedWriters;
 
+  /** When a program last began to open it, by {@link Environment#nanos}. */
+  private volatile long openedAt;
+
   /** Whether the last write session began with the creation of the file. */
   private volatile boolean created;
 
@@ -109,9 +113,9 @@ final class OpenInode {
       }
       if (opens > 0) {
         region.requireUsable();
-      } else if (region.isEnded() || !metadata.hasPartialLease(id)) {
-        // With that lease, the close is only queued. A file that seems ended may only be removed.
-        atService.lapse();
+      }
+      if (opens == 0 || (write && writes == 0 && atService.isInSession())) {
+        atService.checkIdle();
       }
       boolean wrote = atService.mayBeInSession();
       Attributes told = atService.begin(write);
@@ -162,7 +166,7 @@ final class OpenInode {
   boolean pin() {
     lock.lock();
     try {
-      boolean idle = opens == 0 && !created && metadata.hasPartialLease(id);
+      boolean idle = opens == 0 && !created && atService.isInSession() && metadata.isHeld(id);
       if ((opens == 0 && !idle) || region.region() == null || region.isLost()) {
         return false;
       }
@@ -171,6 +175,14 @@ final class OpenInode {
     } finally {
       lock.unlock();
     }
+  }
+
+  long openedAt() {
+    return openedAt;
+  }
+
+  void onOpening(long time) {
+    openedAt = time;
   }
 
   boolean isJustCreated() {
@@ -186,8 +198,28 @@ final class OpenInode {
     }
   }
 
-  /** Removes a local open, and returns whether it was the last. {@link #settle} has to follow. */
-  boolean leave(boolean write) {
+  /** Whether the service has a write session that no local open uses. */
+  boolean hasIdleSession() {
+    lock.lock();
+    try {
+      return writes == 0 && atService.isInSession();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** See {@link ServiceOpenState#checkClaimedOpen}; null while the inode is open. */
+  @Nullable Holding checkClaimedOpen() {
+    lock.lock();
+    try {
+      return opens == 0 ? atService.checkClaimedOpen() : null;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Removes a local open. {@link #settle} has to follow. */
+  void leave(boolean write) {
     lock.lock();
     try {
       if (opens > 0) {
@@ -196,7 +228,6 @@ final class OpenInode {
         pages.writable(writes > 0);
       }
       endIfLast();
-      return opens == 0;
     } finally {
       lock.unlock();
     }
@@ -270,7 +301,7 @@ final class OpenInode {
     }
     Closing closing = null;
     try {
-      closing = opens > 0 ? null : atService.beginClosing();
+      closing = opens > 0 ? null : atService.beginClosing(created);
       return closing;
     } finally {
       if (closing == null) {

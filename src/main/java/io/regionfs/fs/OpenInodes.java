@@ -43,8 +43,7 @@ final class OpenInodes implements AutoCloseable {
   private final PassthroughPolicy policy;
   private final TwinEvictor evictor;
   private final CloseQueue closeQueue;
-  private final WrittenCloses writtenCloses;
-  private final IdleSessions idleSessions;
+  private final DeferredCloses deferred;
   private final SurvivingOpens survivors;
   private final boolean accessTimes;
   private final UnreportedReads reads;
@@ -68,8 +67,7 @@ final class OpenInodes implements AutoCloseable {
     this.regions = regions;
     this.survivors = new SurvivingOpens(environment, regions, inode -> release(inode, true));
     this.closeQueue = new CloseQueue(environment, metadata, regions, this::removeIfUnused);
-    this.writtenCloses = new WrittenCloses(environment, metadata, closeQueue);
-    this.idleSessions = new IdleSessions(environment, metadata, closeQueue);
+    this.deferred = new DeferredCloses(environment, metadata, closeQueue, policy.self());
     this.reads = new UnreportedReads(environment, metadata, closeQueue::later);
   }
 
@@ -88,6 +86,7 @@ final class OpenInodes implements AutoCloseable {
       OpenInode inode = table.computeIfAbsent(id, this::entry);
       boolean opened;
       try {
+        inode.onOpening(environment.nanos());
         opened = inode.open(write, inherited);
       } catch (RuntimeException e) {
         abandon(inode, e);
@@ -142,6 +141,7 @@ final class OpenInodes implements AutoCloseable {
   @MustBeClosed
   @SuppressWarnings("MustBeClosed") // closed by what is returned
   Created create(NewInode file) {
+    long start = environment.nanos();
     Creation creation = new Creation();
     creations.add(creation);
     try {
@@ -151,6 +151,7 @@ final class OpenInodes implements AutoCloseable {
         OpenInode inode = table.computeIfAbsent(attributes.inode(), this::entry);
         boolean opened;
         try {
+          inode.onOpening(start);
           opened = inode.adopt(attributes, write, creation::closedMeanwhile);
         } catch (RuntimeException e) {
           abandon(inode, e);
@@ -339,15 +340,8 @@ final class OpenInodes implements AutoCloseable {
     closeQueue.drop(removal);
   }
 
-  /** Sends the deferred closes of files that may have lost their names. */
-  void closeChanged() {
-    writtenCloses.sendChanged();
-    idleSessions.endChanged();
-  }
-
-  /** The closes of new files that have not been sent yet. */
-  WrittenCloses writtenCloses() {
-    return writtenCloses;
+  DeferredCloses deferredCloses() {
+    return deferred;
   }
 
   /** Ends every open. To be called when nobody uses them any more. */
@@ -356,8 +350,7 @@ final class OpenInodes implements AutoCloseable {
     closed = true;
     survivors.close();
     closeQueue.stop();
-    idleSessions.close();
-    writtenCloses.sendRest();
+    deferred.close();
     for (OpenInode inode : List.copyOf(table.values())) {
       try {
         drop(inode.releaseAll());
@@ -427,14 +420,11 @@ final class OpenInodes implements AutoCloseable {
   }
 
   private void release(OpenInode inode, boolean write) {
-    boolean last = inode.leave(write);
-    boolean deferred =
-        !closed
-            && (inode.isJustCreated()
-                ? last && writtenCloses.add(inode)
-                : idleSessions.keep(inode, write));
-    if (!deferred) {
+    inode.leave(write);
+    if (closed) {
       closeQueue.settle(inode);
+    } else {
+      deferred.onClosed(inode, write);
     }
   }
 

@@ -114,4 +114,8 @@ final class PassthroughPolicy {
     }
     return false;
   }
+
+  NodeId self() {
+    return self;
+  }
 }

@@ -109,7 +109,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.lifetime = options.lifetime();
     this.replicas = options.replicas();
     this.attributes = new FileAttributes(environment, metadata, regions, inodes);
-    this.seals = new SealAttribute(environment, metadata, inodes.writtenCloses());
+    this.seals = new SealAttribute(environment, metadata, inodes.deferredCloses());
     HomeChoice homes = new HomeChoice(environment, metadata, regions, self);
     this.xattrs =
         new ExtendedAttributes(
@@ -128,11 +128,17 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     metadata.onLocksLost(() -> locks.lost(lease.lost().getAsLong()));
     metadata.onForget(new Forgetting());
     metadata.onDoubtfulOpens(inodes::doubt);
+    metadata.carry(inodes.deferredCloses());
   }
 
   @Override
   public Attributes lookup(InodeId parent, Name name) {
     return directories.lookedUp(attributes.merged(metadata.lookup(parent, name)));
+  }
+
+  @Override
+  public boolean wasAbsent(InodeId parent, Name name) {
+    return metadata.wasAbsent(parent, name);
   }
 
   @Override
@@ -253,7 +259,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void unlink(InodeId parent, Name name) {
     inodes.drop(metadata.unlink(parent, name));
-    inodes.closeChanged(); // so that memory and quota are free
+    inodes.deferredCloses().sendChanged(); // so that memory and quota are free
   }
 
   @Override
@@ -596,7 +602,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     return regions.newBuffer(bytes);
   }
 
-  /** The service gives no lease on a file that another node has open for writing. */
+  /** 0 for a file that another node has open for writing. */
   @Override
   public long leasedNanos(InodeId inode) {
     return isSizeOutdated(inode) ? 0 : metadata.leasedNanos(inode);
@@ -609,7 +615,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public void sync() {
-    inodes.writtenCloses().sendAll();
+    inodes.deferredCloses().sendAll();
     metadata.sync();
   }
 

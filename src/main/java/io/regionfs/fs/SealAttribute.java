@@ -21,16 +21,16 @@ final class SealAttribute {
   private static final String PENDING = "pending";
 
   /**
-   * close(2) returns before the kernel tells the node, and {@link WrittenCloses} holds closes back.
-   * So a file may seem open for this long after a program has closed it.
+   * close(2) returns before the kernel tells the node, and {@link DeferredCloses} holds closes
+   * back. So a file may seem open for this long after a program has closed it.
    */
   private static final long CLOSING_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
 
   private final Environment environment;
   private final Metadata metadata;
-  private final WrittenCloses closes;
+  private final DeferredCloses closes;
 
-  SealAttribute(Environment environment, Metadata metadata, WrittenCloses closes) {
+  SealAttribute(Environment environment, Metadata metadata, DeferredCloses closes) {
     this.environment = environment;
     this.metadata = metadata;
     this.closes = closes;

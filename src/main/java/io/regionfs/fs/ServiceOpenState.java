@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import io.regionfs.meta.Holding;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Metadata.Closed;
 import io.regionfs.meta.Metadata.Closing;
@@ -21,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * order with them what depends on them: the {@link OpenRegion} and the known privileges.
  *
  * <p>An open for reading under a lease needs no record ({@link Metadata#openUnderLease}). It gets
- * one when the file is opened for writing or locked, or when the lease is recalled.
+ * one when the file is opened for writing, or when it is about to be removed.
  *
  * <p>After a call whose outcome is unknown (interrupted, timed out), this state is unknown too,
  * until the call is repeated. Repeating it does no harm, since opening twice has the same effect as
@@ -32,6 +33,10 @@ import org.slf4j.LoggerFactory;
 final class ServiceOpenState {
   private enum Standing {
     NONE,
+    /**
+     * The answer to a recall has claimed an open under a lease, so the leader may have logged it.
+     */
+    CLAIMED,
     UNKNOWN,
     HELD
   }
@@ -88,7 +93,8 @@ final class ServiceOpenState {
     if (!write && leased) {
       return null;
     }
-    Attributes known = write || mayBeOpen() ? null : metadata.openUnderLease(id);
+    boolean logged = open == Standing.HELD || open == Standing.UNKNOWN;
+    Attributes known = write || logged ? null : metadata.openUnderLease(id);
     if (known == null) {
       return register(write);
     }
@@ -162,15 +168,41 @@ final class ServiceOpenState {
   void endLeased() {
     if (leased) {
       leased = false;
-      if (metadata.closeUnderLease(id)) {
-        assumeCounted();
+      if (metadata.closeUnderLease(id) && !mayBeOpen()) {
+        open = Standing.CLAIMED;
       }
+    }
+  }
+
+  /**
+   * After the last close: finds out whether a claimed open is in the log.
+   *
+   * @return the holding if the open may be there; otherwise null
+   */
+  @Nullable Holding checkClaimedOpen() {
+    Holding held = open == Standing.CLAIMED ? metadata.holding(id) : null;
+    if (held != null && held.logged() == Holding.Logged.NOTHING) {
+      open = Standing.NONE;
+      return null;
+    }
+    return held;
+  }
+
+  boolean isInSession() {
+    return session == Standing.HELD;
+  }
+
+  /** Before the first local open. Of what earlier ones have left, only a leased session counts. */
+  void checkIdle() {
+    Holding held = isInSession() && !region.isEnded() ? metadata.holding(id) : null;
+    if (open != Standing.CLAIMED && (held == null || !held.keepsSession())) {
+      lapse();
     }
   }
 
   /** The service may count an open that this node has not asked for. */
   void assumeCounted() {
-    open = mayBeOpen() ? open : Standing.UNKNOWN;
+    open = open == Standing.HELD ? open : Standing.UNKNOWN;
   }
 
   /** The service may have forgotten the open and the write session. */
@@ -296,11 +328,11 @@ final class ServiceOpenState {
 
   /**
    * Prepares the end of this open in one call with others. If that succeeds, {@link #ended} is
-   * called. Null if there is no open, or if another node may have written the file: then it may
-   * take {@link #endAll} a second session to commit size and times.
+   * called. Null if there is no open, or if the write session is not that of a new file: other
+   * nodes often share it, and {@link #endAll} then needs a second one to commit size and times.
    */
-  @Nullable Closing beginClosing() {
-    RegionStat stat = mayBeInSession() && metadata.hasPartialLease(id) ? region.finalStat() : null;
+  @Nullable Closing beginClosing(boolean created) {
+    RegionStat stat = mayBeInSession() && created ? region.finalStat() : null;
     if (!mayBeOpen() || (mayBeInSession() && stat == null)) {
       return null;
     }

@@ -101,7 +101,9 @@ final class EntryReplies {
     boolean known = caches.lookedUp(made.inode());
     long nanos = caches.keepNewAttributes(made.inode());
     NameGrant grant = keepName(directory, name, made.inode(), known, mark);
-    AttributeWriter.entry(out, made, grant.nanos(), grant.nanos() > 0 ? nanos : 0);
+    boolean unchanged =
+        grant.nanos() > 0 || (name != null && !known && fileSystem.leasedNanos(made.inode()) > 0);
+    AttributeWriter.entry(out, made, grant.nanos(), unchanged ? nanos : 0);
     finish(grant, made.inode(), now, sender);
   }
 

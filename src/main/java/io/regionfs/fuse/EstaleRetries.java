@@ -234,6 +234,7 @@ final class EstaleRetries {
 
   /** The attributes of a name in the directory that the request is about. */
   Attributes lookup(Request in, Name name) {
+
     Retry retry = current(in.thread());
     return noted(
         retry == null

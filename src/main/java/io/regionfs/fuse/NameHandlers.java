@@ -73,6 +73,10 @@ final class NameHandlers {
     long mark = caches.mark(directory);
     long askedAt = caches.now();
     Place place = new Place(directory, name);
+    if (mark == KernelCaches.NOT_LEASED && fileSystem.wasAbsent(in.node(), name)) {
+      lookups.onAbsent(in.thread(), place);
+      throw new FsException(Errno.ENOENT, "no such name");
+    }
     Attributes found;
     try {
       found = retries.lookup(in, name);

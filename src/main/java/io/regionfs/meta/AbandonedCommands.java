@@ -1,17 +1,20 @@
 package io.regionfs.meta;
 
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,6 +75,28 @@ final class AbandonedCommands implements AutoCloseable {
     if (reply != null && opens(one.command)) {
       unclaimed.accept(reply);
     }
+  }
+
+  /** Completes when none of the present commands can close the file any more. */
+  CompletableFuture<Void> closesDecided(InodeId file) {
+    return CompletableFuture.allOf(
+        undecided.stream()
+            .filter(one -> closes(one.command, file.value()))
+            .map(Inquiry::decided)
+            .toArray(CompletableFuture<?>[]::new));
+  }
+
+  private static boolean closes(Operation command, long file) {
+    return Stream.of(
+            List.of(command.getClose()),
+            command.getCloseFiles().getClosesList(),
+            command.getCloses().getClosesList())
+        .flatMap(List::stream)
+        .anyMatch(close -> close.getInode() == file);
+  }
+
+  boolean isEmpty() {
+    return undecided.isEmpty();
   }
 
   /** Completes when none of the present commands can be carried out any more. */

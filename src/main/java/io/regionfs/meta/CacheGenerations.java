@@ -31,10 +31,11 @@ final class CacheGenerations {
    * for this inode meanwhile.
    *
    * @param asked the value of {@link #now} before the question was sent
+   * @param own 1 if the answer is the reply to a command that touches the inode, else 0
    */
-  boolean mayFill(long inode, long asked) {
+  boolean mayFill(long inode, long asked, int own) {
     int stripe = stripe(inode);
-    return forgottenAt.get(stripe) <= asked && changing.get(stripe) == 0;
+    return changing.get(stripe) == own && forgottenAt.get(stripe) <= asked; // in this order
   }
 
   /** The inode was dropped: answers to questions that were sent before now are outdated. */
@@ -49,6 +50,7 @@ final class CacheGenerations {
 
   /** The command has ended, or nobody waits for its outcome any more. */
   void changed(long inode) {
+    forgotten(inode);
     changing.decrementAndGet(stripe(inode));
   }
 

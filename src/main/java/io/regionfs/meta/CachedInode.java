@@ -5,6 +5,7 @@ import io.regionfs.meta.Metadata.DirectoryPage;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.proto.FileRights;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +36,14 @@ final class CachedInode {
   /** A larger directory would be listed again and again, and evict everything else. */
   private static final int MOST_LISTED_AHEAD = 20_000;
 
-  private volatile @Nullable Attributes attributes;
+  private volatile @Nullable Holding holding;
+
+  /** The name under which it was found last. Its own lease covers that name. */
+  private volatile @Nullable Place place;
+
+  /** Only a listing has brought it, and no program has looked it up or opened it. */
+  private volatile boolean unasked;
+
   private volatile @Nullable ByteString linkTarget;
   private volatile @Nullable List<ByteString> xattrNames;
 
@@ -64,13 +72,38 @@ final class CachedInode {
   /** Lookups in this directory since its last listing that a listing would have saved. */
   private volatile int misses;
 
+  record Place(InodeId directory, Name name) {}
+
   /** An extended attribute; null: there is none of that name. */
   record Xattr(@Nullable ByteString value) {
     static final Xattr ABSENT = new Xattr(null);
   }
 
   @Nullable Attributes attributes() {
-    return attributes;
+    Holding known = holding;
+    return known == null ? null : known.file();
+  }
+
+  @Nullable Holding holding() {
+    return holding;
+  }
+
+  @Nullable Place place() {
+    return place;
+  }
+
+  void putPlace(Place found) {
+    place = found;
+  }
+
+  boolean isUnasked() {
+    return unasked;
+  }
+
+  /** The holding, for a program that uses the inode. */
+  @Nullable Holding asked() {
+    unasked = false;
+    return holding;
   }
 
   @Nullable ByteString linkTarget() {
@@ -111,16 +144,25 @@ final class CachedInode {
     return listedWith;
   }
 
-  void put(Attributes value) {
-    Attributes before = attributes;
-    attributes = before == null ? value : withAccess(value, before.atime(), before.ctime());
+  void put(Attributes value, FileRights rights) {
+    Attributes before = attributes();
+    holding =
+        Holding.of(
+            before == null ? value : withAccess(value, before.atime(), before.ctime()), rights);
+  }
+
+  void putListed(Attributes value) {
+    if (holding == null) {
+      unasked = true;
+    }
+    put(value, FileRights.getDefaultInstance());
   }
 
   /** Takes a later access time; false if no attributes are cached. */
   boolean putAccessTime(Instant atime, Instant ctime) {
-    Attributes before = attributes;
+    Holding before = holding;
     if (before != null) {
-      attributes = withAccess(before, atime, ctime);
+      holding = before.with(withAccess(before.file(), atime, ctime));
     }
     return before != null;
   }

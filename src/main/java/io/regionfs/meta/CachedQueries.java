@@ -1,6 +1,7 @@
 package io.regionfs.meta;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.CachedInode.Place;
 import io.regionfs.meta.CachedInode.Xattr;
 import io.regionfs.meta.Metadata.DirectoryPage;
 import io.regionfs.meta.NodeCache.Question;
@@ -22,6 +23,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +60,7 @@ final class CachedQueries {
     while (true) {
       Attributes found = tryLookup(parent, name);
       if (found != null) {
+        cache.filters().onFound(parent, name);
         return found;
       }
     }
@@ -65,6 +68,11 @@ final class CachedQueries {
 
   /** Null if the name and its inode have different holders, and the name has changed in between. */
   private @Nullable Attributes tryLookup(InodeId parent, Name name) {
+    Place place = new Place(parent, name);
+    Attributes held = cache.at(place);
+    if (held != null) {
+      return held;
+    }
     CachedInode directory = cache.find(parent, Function.identity());
     InodeId child = directory == null ? null : directory.child(name);
     if (child != null) {
@@ -87,12 +95,16 @@ final class CachedQueries {
     Reply reply = service.apply(Query.newBuilder().setLookup(lookup));
     if (reply.getErrno() == Errno.ENOENT.code()) {
       keepChild(question, reply, parent, name, CachedInode.NO_SUCH_NAME);
+      if (reply.getGrant().getInodesCount() == 0 && !isDelegated.test(parent)) {
+        cache.filters().onMissed(parent);
+      }
     }
     if (reply.hasPage()) {
       return ofEntry(parent, reply.getPage().getEntries(0));
     }
     Attributes found = Messages.attributes(LeaderCalls.checked(reply).getAttributes());
-    keep(question, reply, found);
+    cache.filters().onSeen(found.inode());
+    keep(question, reply, found, place);
     keepChild(question, reply, parent, name, found.inode());
     // This node knows an inode that is delegated to it better than the service does.
     return reply.getDelegatedCount() > 0 ? ifNamed(found.inode()) : found;
@@ -130,7 +142,7 @@ final class CachedQueries {
               .setDetails(true)
               .setForLeases(true);
       Reply reply = service.apply(Query.newBuilder().setList(list));
-      keepListed(question, reply, Messages.page(reply.getPage()));
+      keepListed(question, reply, directory, Messages.page(reply.getPage()));
     }
     return found;
   }
@@ -139,7 +151,8 @@ final class CachedQueries {
   private void keepChild(Question question, Reply reply, InodeId parent, Name name, InodeId child) {
     boolean listable =
         child.equals(CachedInode.NO_SUCH_NAME)
-            || reply.getGrant().getInodesList().contains(child.value());
+            || (reply.getGrant().getInodesList().contains(child.value())
+                && !reply.getAttributes().getAtHome());
     cache.fill(
         question,
         reply.getGrant(),
@@ -174,38 +187,63 @@ final class CachedQueries {
 
   /** The inode of this name, if it is cached. */
   @Nullable InodeId child(InodeId parent, Name name) {
-    InodeId child = cache.find(parent, cached -> cached.child(name));
+    Attributes held = cache.at(new Place(parent, name));
+    InodeId child = held != null ? held.inode() : cache.find(parent, cached -> cached.child(name));
     return child == null || child.equals(CachedInode.NO_SUCH_NAME) ? null : child;
   }
 
   private @Nullable Attributes cachedAttributes(InodeId inode) {
-    Attributes known = cache.find(inode, CachedInode::attributes);
-    return known != null ? known : PartialLeases.written(cache, inode);
+    return cache.find(inode, CachedInode::attributes);
   }
 
   Attributes attributes(InodeId inode) {
     Attributes known = cachedAttributes(inode);
-    if (known != null) {
-      return known;
+    if (known == null) {
+      return ask(inode, false).file();
     }
+    cache.filters().onSeen(inode);
+    return known;
+  }
+
+  /**
+   * Asks for an inode and its lease. The result is only as lasting as any answer.
+   *
+   * @param recalls whether a node to which the inode is delegated has to return it
+   */
+  Holding ask(InodeId inode, boolean recalls) {
     Question question = cache.question();
-    Reply reply = ask(Query.newBuilder().setAttributesOf(inode.value()));
+    Query.Builder query = Query.newBuilder().setAttributesOf(inode.value()).setRecalls(recalls);
+    Reply reply = LeaderCalls.checked(cache.filters().ask(inode, query, service));
     Attributes found = Messages.attributes(reply.getAttributes());
-    keep(question, reply, found);
-    return found;
+    keep(question, reply, found, null);
+    return new Holding(
+        found,
+        found.atHome(),
+        Holding.Logged.UNKNOWN,
+        reply.getGrant().getRights().getMayCloseLate());
   }
 
-  /** Caches attributes. Those of a file that is being written are granted to its only writer. */
-  private void keep(Question question, Reply reply, Attributes found) {
-    boolean noXattrs = reply.getAttributes().getNoXattrs();
-    cache.fill(question, reply.getGrant(), found.inode(), cached -> put(cached, found, noXattrs));
+  private void keep(Question question, Reply reply, Attributes found, @Nullable Place place) {
+    Grant grant = reply.getGrant();
+    cache.fill(
+        question,
+        grant,
+        found.inode(),
+        part(found, reply.getAttributes().getNoXattrs(), grant, place));
   }
 
-  static void put(CachedInode cached, Attributes found, boolean noXattrs) {
-    cached.put(found);
-    if (noXattrs) {
-      cached.putXattrNames(List.of());
-    }
+  /** What an answer adds to the cache of the inode that it shows. */
+  static Consumer<CachedInode> part(
+      Attributes found, boolean noXattrs, Grant grant, @Nullable Place place) {
+    return cached -> {
+      cached.put(found, grant.getRights());
+      if (noXattrs) {
+        cached.putXattrNames(List.of());
+      }
+      if (place != null) {
+        cached.putPlace(place);
+      }
+    };
   }
 
   DirectoryPage list(InodeId directory, long afterCookie) {
@@ -214,6 +252,7 @@ final class CachedQueries {
     }
     DirectoryPage known = cache.find(directory, cached -> cached.page(afterCookie));
     DirectoryPage page = known != null ? known : fetch(directory, afterCookie);
+    cache.filters().onSeen(directory);
     ahead.listed(page);
     return page;
   }
@@ -242,28 +281,30 @@ final class CachedQueries {
     Reply reply = ask(Query.newBuilder().setList(list));
     DirectoryPage page = Messages.page(reply.getPage());
     cache.fill(question, reply.getGrant(), directory, cached -> cached.putPage(afterCookie, page));
-    keepListed(question, reply, page);
+    keepListed(question, reply, directory, page);
     return page;
   }
 
-  private void keepListed(Question question, Reply reply, DirectoryPage page) {
+  private void keepListed(Question question, Reply reply, InodeId directory, DirectoryPage page) {
     Grant grant = reply.getGrant();
     if (grant.getInodesCount() == 0 || !cache.isOfThisTerm(question, grant)) {
       return;
     }
     Set<Long> granted = new HashSet<>(grant.getInodesList());
     ListedDetails details = new ListedDetails(reply.getPage(), page);
-    for (DirectoryEntry entry : reply.getPage().getEntriesList()) {
+    for (int i = 0; i < page.entries().size(); i++) {
+      DirectoryEntry entry = reply.getPage().getEntries(i);
       if (entry.hasAttributes()
           && !entry.getAttributes().getAtHome()
           && granted.contains(entry.getInode())) {
         Attributes listed = Messages.attributes(entry.getAttributes());
-        boolean noXattrs = entry.getAttributes().getNoXattrs();
+        Place place = new Place(directory, page.entries().get(i).name());
         cache.fillGranted(
             question,
             listed.inode(),
             cached -> {
-              put(cached, listed, noXattrs);
+              cached.putListed(listed);
+              cached.putPlace(place);
               details.addTo(cached, entry);
             });
       }
@@ -288,23 +329,18 @@ final class CachedQueries {
     return known.toByteArray();
   }
 
-  /**
-   * An extended attribute. ENODATA if there is none.
-   *
-   * @param partial whether it is cached under the inode's partial lease
-   */
-  byte[] xattr(InodeId inode, ByteString name, boolean partial) {
-    InodeId key = partial ? PartialLeases.key(inode) : inode;
-    Xattr known = cache.find(key, cached -> cached.xattr(name));
+  /** An extended attribute. ENODATA if there is none. */
+  byte[] xattr(InodeId inode, ByteString name) {
+    Xattr known = cache.find(inode, cached -> cached.xattr(name));
     if (known == null) {
       Question question = cache.question();
       XattrQuery query = XattrQuery.newBuilder().setInode(inode.value()).setName(name).build();
-      Reply reply = service.apply(Query.newBuilder().setXattr(query).setPartialLease(partial));
+      Reply reply = service.apply(Query.newBuilder().setXattr(query));
       Xattr found =
           reply.getErrno() == Errno.ENODATA.code()
               ? Xattr.ABSENT
               : new Xattr(LeaderCalls.checked(reply).getValue());
-      cache.fill(question, reply.getGrant(), key, cached -> cached.putXattr(name, found));
+      cache.fill(question, reply.getGrant(), inode, cached -> cached.putXattr(name, found));
       known = found;
     }
     ByteString value = known.value();

@@ -1,10 +1,17 @@
 package io.regionfs.meta;
 
+import com.google.protobuf.ByteString;
+import io.regionfs.meta.CachedInode.Place;
+import io.regionfs.meta.Metadata.Closing;
+import io.regionfs.meta.NodeCache.Question;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.Grant;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -27,9 +34,9 @@ final class Commands {
   private final Environment environment;
   private final LeaderCalls calls;
   private final NodeCache cache;
-  private final LeasedOpens leasedOpens;
+  private final Holdings holdings;
   private final Requesters requesters = new Requesters();
-  private final OpenSeries series = new OpenSeries();
+  private volatile WaitingCloses closes = touched -> null;
   private volatile DelegatedDirectories delegated = DelegatedDirectories.NONE;
   private volatile NodeId self = NodeId.NONE;
   private volatile boolean closed;
@@ -39,12 +46,12 @@ final class Commands {
     Operation.Builder of(NodeId node);
   }
 
-  Commands(Environment environment, LeaderCalls calls, NodeCache cache, LeasedOpens leasedOpens) {
+  Commands(Environment environment, LeaderCalls calls, NodeCache cache, Holdings holdings) {
     this.environment = environment;
-    this.leasedOpens = leasedOpens;
+    this.holdings = holdings;
     this.calls = calls;
     this.cache = cache;
-    calls.abandoned().onUnclaimedOpen(leasedOpens::onUnclaimed);
+    calls.abandoned().onUnclaimedOpen(holdings::onUnclaimed);
   }
 
   /** Sets the node that this client speaks for. */
@@ -70,6 +77,10 @@ final class Commands {
     delegated = directories;
   }
 
+  void carry(WaitingCloses waiting) {
+    closes = waiting;
+  }
+
   DelegatedDirectories delegated() {
     return delegated;
   }
@@ -84,30 +95,52 @@ final class Commands {
    */
   Reply send(Operation.Builder operation, @Nullable InodeId... touched) {
     List<InodeId> inodes = distinct(touched);
-    List<InodeId> forgotten = withPartialLeases(inodes);
-    cache.change(forgotten);
+    cache.change(inodes);
     try {
       Reply own = delegated.execute(operation);
       if (own == null) {
-        return LeaderCalls.checked(forward(operation, inodes, forgotten));
+        return LeaderCalls.checked(forwardWithCloses(operation, inodes));
       }
       cache.changedHere(inodes);
       return LeaderCalls.checked(own);
     } finally {
-      cache.changed(forgotten);
+      cache.changed(inodes);
     }
   }
 
-  /** Adds the keys of the partial leases that the command ends. */
-  private List<InodeId> withPartialLeases(List<InodeId> inodes) {
-    List<InodeId> all = inodes;
-    for (InodeId inode : inodes) {
-      if (PartialLeases.isHeld(cache, inode)) {
-        all = all == inodes ? new ArrayList<>(inodes) : all;
-        all.add(PartialLeases.key(inode));
+  private Reply forwardWithCloses(Operation.Builder operation, List<InodeId> inodes) {
+    boolean changesName =
+        operation.hasCreate()
+            || operation.hasRename()
+            || operation.hasRemove()
+            || operation.hasLink();
+    WaitingCloses.Batch batch =
+        changesName && !operation.hasForwarded() ? closes.take(inodes) : null;
+    if (batch == null) {
+      return forward(operation, inodes);
+    }
+    List<InodeId> all = new ArrayList<>(inodes);
+    for (Closing closing : batch.closings()) {
+      if (!all.contains(closing.inode())) {
+        all.add(closing.inode());
       }
     }
-    return all;
+    List<InodeId> added = all.subList(inodes.size(), all.size());
+    Reply reply = Reply.getDefaultInstance();
+    cache.change(added);
+    try {
+      reply =
+          forward(
+              operation.setCloses(Operations.closeFiles(batch.closings(), self).getCloseFiles()),
+              all);
+      return reply;
+    } finally {
+      cache.changed(added);
+      batch.end(
+          reply.hasClosed()
+              ? reply.getClosed().getRemovalsList().stream().map(Messages::removal).toList()
+              : null);
+    }
   }
 
   private static List<InodeId> distinct(@Nullable InodeId[] touched) {
@@ -120,11 +153,10 @@ final class Commands {
     return found;
   }
 
-  private Reply forward(
-      Operation.Builder operation, List<InodeId> inodes, List<InodeId> forgotten) {
+  private Reply forward(Operation.Builder operation, List<InodeId> forgotten) {
     Reply reply = null;
     try {
-      cache.sending(inodes);
+      cache.sending(forgotten);
       reply = call(operation, forgotten);
       return reply;
     } finally {
@@ -145,17 +177,40 @@ final class Commands {
     Request.Builder request = request().setOperation(operation);
     for (InodeId inode : forgotten) {
       // The service has to recall a file that is open under its lease, to hear of the open.
-      if (operation.hasOpen() || !leasedOpens.contains(inode)) {
+      if (operation.hasOpen() || !holdings.contains(inode)) {
         request.addForgotten(inode.value());
       }
     }
-    request.setPartialLease(series.onCommand(operation, self, environment.nanos()));
-    Reply reply = command(request);
+    Question sent = cache.question();
+    Reply reply = command(request.setLeaseTerm(cache.leaseTermSince(sent)));
+    Grant grant = reply.getGrant();
+    if (grant.hasFile()) {
+      Attributes file = Messages.attributes(grant.getFile());
+      cache.fillAfterCommand(
+          sent,
+          grant,
+          forgotten,
+          CachedQueries.part(file, grant.getFile().getNoXattrs(), grant, placeBy(operation)));
+    }
     if (operation.getCreate().hasHolder() && reply.getErrno() == 0) {
       delegated.onCreated(
           operation.getCreate(), reply.hasDelegation() ? reply.getDelegation() : null);
     }
     return reply;
+  }
+
+  /** The name under which the leader has found the file that it grants with the reply. */
+  private static @Nullable Place placeBy(Operation.Builder operation) {
+    return switch (operation.getOperationCase()) {
+      case CREATE -> place(operation.getCreate().getParent(), operation.getCreate().getName());
+      case RENAME ->
+          place(operation.getRename().getNewParent(), operation.getRename().getNewName());
+      default -> null;
+    };
+  }
+
+  private static Place place(long directory, ByteString name) {
+    return new Place(new InodeId(directory), Name.of(name.toByteArray()));
   }
 
   /**

@@ -1,6 +1,8 @@
 package io.regionfs.meta;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.CachedInode.Place;
+import io.regionfs.model.InodeId;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -22,6 +24,7 @@ final class GrantedInodes {
   private final long mostInodes;
   private final long mostWeight;
   private final ConcurrentHashMap<Long, CachedInode> inodes = new ConcurrentHashMap<>();
+  private final ConcurrentHashMap<Place, InodeId> byPlace = new ConcurrentHashMap<>();
   private final AtomicLong weight = new AtomicLong();
   private final Object evicting = new Object();
 
@@ -49,6 +52,11 @@ final class GrantedInodes {
     return inodes.get(inode);
   }
 
+  /** The inode that may have this {@link CachedInode#place}. */
+  @Nullable InodeId at(Place place) {
+    return byPlace.get(place);
+  }
+
   /**
    * Adds to what is cached of an inode.
    *
@@ -63,7 +71,13 @@ final class GrantedInodes {
           }
           CachedInode cached = known == null ? new CachedInode() : known;
           int before = known == null ? 0 : known.weight();
+          Place from = cached.place();
           part.accept(cached);
+          Place to = cached.place();
+          if (to != null && !to.equals(from)) {
+            vacate(from, inode);
+            byPlace.put(to, new InodeId(inode));
+          }
           weight.addAndGet(cached.weight() - before);
           return cached;
         });
@@ -99,9 +113,16 @@ final class GrantedInodes {
           first.run();
           if (cached != null) {
             weight.addAndGet(-cached.weight());
+            vacate(cached.place(), inode);
           }
           return null;
         });
+  }
+
+  private void vacate(@Nullable Place place, long inode) {
+    if (place != null) {
+      byPlace.remove(place, new InodeId(inode));
+    }
   }
 
   private boolean isFull() {
@@ -139,6 +160,7 @@ final class GrantedInodes {
         inode,
         (id, cached) -> {
           weight.addAndGet(-cached.weight());
+          vacate(cached.place(), inode);
           return null;
         });
   }
@@ -148,6 +170,7 @@ final class GrantedInodes {
     for (CachedInode cached : inodes.values()) {
       sum += cached.weight();
     }
+    assert byPlace.size() <= inodes.size() : "names outlive their leases";
     assert sum == weight.get() && !isFull() : "the cache weighs " + sum + " and counts " + weight;
   }
 }

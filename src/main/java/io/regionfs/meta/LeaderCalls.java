@@ -4,6 +4,7 @@ import io.regionfs.meta.LeaderSearch.Target;
 import io.regionfs.model.AbsentHolderException;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.model.RequestProgress;
 import io.regionfs.model.StaleLayoutException;
 import io.regionfs.proto.Open;
@@ -101,6 +102,20 @@ final class LeaderCalls implements AutoCloseable {
     return abandoned;
   }
 
+  /** Waits until no close that was given up can overtake the next open of the file. */
+  void awaitCloses(InodeId file) {
+    long start = environment.nanos();
+    try {
+      while (!closed
+          && !abandoned.isEmpty()
+          && !environment.await(abandoned.closesDecided(file), options.attempt())) {
+        checkPatience(start);
+      }
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
   /** Names this process in all further calls. */
   void sender(Sender process) {
     sender = process;
@@ -193,6 +208,7 @@ final class LeaderCalls implements AutoCloseable {
           .setRevision(Revision.LATEST)
           .setClientId(open.id())
           .setSequence(sequence)
+          .setFirstAttempt(true)
           .setAcknowledged(sequences.acknowledged());
       RequestProgress progress = CommandProgress.of(request.getOperation());
       progress.sending(open.id(), sequence);
@@ -314,7 +330,8 @@ final class LeaderCalls implements AutoCloseable {
     }
   }
 
-  private Reply repeat(Request request, Attempts attempts) throws InterruptedException {
+  private Reply repeat(Request first, Attempts attempts) throws InterruptedException {
+    Request request = first;
     long start = attempts.start;
     long followed = 0;
     int failures = 0;
@@ -330,6 +347,7 @@ final class LeaderCalls implements AutoCloseable {
       if (reply != null && isAnswer(reply)) {
         return reply;
       }
+      request = first.toBuilder().clearFirstAttempt().build();
       checkPatience(start);
       findAnother(asked, reply);
       long term = search.target().term();

@@ -44,6 +44,9 @@ final class ListedDetails {
     if (!entry.getLinkTarget().isEmpty()) {
       cached.putLinkTarget(entry.getLinkTarget());
     }
+    if (entry.getAttributes().getNoXattrs()) {
+      cached.putXattrNames(List.of());
+    }
     int number = entry.getXattrSet();
     if (number > 0 && number <= sets.size()) {
       cached.putListedXattrs(sets.get(number - 1).values());

@@ -64,6 +64,9 @@ public final class Membership implements AutoCloseable {
   private static final Duration LEAVE_DEADLINE = Duration.ofSeconds(2);
   private static final long CLOSE_SECONDS = 10;
 
+  /** While files keep being removed, their home frees each soon, but reports so many at once. */
+  private static final int DEAD_PER_COMMIT = 100;
+
   /** Several leases, because each new leader grants a fresh one. */
   private static final Duration ADMISSION_DEADLINE = Duration.ofMinutes(1);
 
@@ -108,10 +111,11 @@ public final class Membership implements AutoCloseable {
 
   private volatile Runnable watcher = () -> {};
 
-  /** These two change with joins and renewals, of which one runs at a time. */
+  /** These three change with joins and renewals, of which one runs at a time. */
   private Environment.@Nullable Timer leaseEnd;
 
   private long nodesVersion;
+  private int deadBefore;
 
   /**
    * Identifies a node.
@@ -491,10 +495,13 @@ public final class Membership implements AutoCloseable {
     } else {
       renewedAt = sent;
       extendLease(renewed.getTerm(), sent, cacheLeaseNanos(joined));
-      metadata.leasedOpens().renewed(renewed);
+      metadata.holdings().renewed(renewed);
     }
-    if (renewed.getDeadInodesCount() > 0 && dropping.compareAndSet(false, true)) {
-      callbacks.execute(() -> drop(renewed, listener));
+    int dead = renewed.getDeadInodesCount();
+    boolean moreFollow = deadBefore > 0 && dead != deadBefore && dead < DEAD_PER_COMMIT;
+    deadBefore = dead;
+    if (dead > 0 && dropping.compareAndSet(false, true)) {
+      callbacks.execute(() -> drop(renewed, listener, !moreFollow));
     }
   }
 
@@ -561,11 +568,13 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  private void drop(RenewReply renewed, Listener listener) {
+  private void drop(RenewReply renewed, Listener listener, boolean reports) {
     try {
       List<InodeId> dead = renewed.getDeadInodesList().stream().map(InodeId::new).toList();
       listener.dead(dead);
-      metadata.dropped(dead);
+      if (reports) {
+        metadata.dropped(dead);
+      }
     } catch (RuntimeException e) {
       LOG.warn("Dead inodes were not dropped; they are named again with a later renewal", e);
     } finally {

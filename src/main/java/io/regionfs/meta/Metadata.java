@@ -98,11 +98,26 @@ public interface Metadata extends AutoCloseable {
   /** Ends another node's delegation of the directory, as a change of it would. */
   void recall(InodeId directory);
 
+  /**
+   * Whether a name certainly did not exist in the newest state of its directory that this node has
+   * seen. Makes no call.
+   */
+  boolean wasAbsent(InodeId parent, Name name);
+
   /** The inode of a name if it is cached, else null. */
   @Nullable InodeId cachedChild(InodeId parent, Name name);
 
-  /** Whether this node has a {@linkplain PartialLeases partial lease} on the inode. */
-  boolean hasPartialLease(InodeId inode);
+  /** Whether this node has a lease on the inode, even one that does not cover its bytes. */
+  boolean isHeld(InodeId inode);
+
+  /**
+   * What this node holds of a file. Asks for the lease if it has none. Null if the file is gone or
+   * delegated to this node, or if the node can have no leases now.
+   */
+  @Nullable Holding holding(InodeId file);
+
+  /** Sets the closes that travel in this node's changes of names. */
+  void carry(WaitingCloses closes);
 
   /**
    * The entries after a cookie, in the order of cookies, as many as one call brings. Cookie 0
@@ -194,9 +209,9 @@ public interface Metadata extends AutoCloseable {
   Attributes open(InodeId inode, boolean write);
 
   /**
-   * Opens a file for reading without a call, if this node has a lease on it. The file then lives as
-   * after {@link #open}, until {@link #closeUnderLease}. A lock needs {@link #open}. A node has at
-   * most one such open of a file.
+   * Opens a file for reading without a commit, under a lease that this node has or asks for. The
+   * file then lives as after {@link #open}, until {@link #closeUnderLease}. A lock needs {@link
+   * #open}. A node has at most one such open of a file.
    *
    * @return the file's attributes; null if it has to be opened by {@link #open}
    */
@@ -205,7 +220,8 @@ public interface Metadata extends AutoCloseable {
   /**
    * Ends an open of {@link #openUnderLease}, without a call.
    *
-   * @return whether the service has heard of the open. Then {@link #close} has to follow.
+   * @return whether the open was claimed. Then {@link #close} has to follow, unless the {@link
+   *     #holding} shows that nothing is logged.
    */
   boolean closeUnderLease(InodeId file);
 
@@ -446,15 +462,21 @@ public interface Metadata extends AutoCloseable {
 
   /**
    * @param stat the home's values at the end of a write session; null: there is no session
+   * @param mtimeBefore of {@link WaitingCloses}: the service's modification time before the values
+   *     were read
    */
-  record Closing(InodeId inode, @Nullable RegionStat stat) {}
+  record Closing(InodeId inode, @Nullable RegionStat stat, @Nullable Instant mtimeBefore) {
+    public Closing(InodeId inode, @Nullable RegionStat stat) {
+      this(inode, stat, null);
+    }
+  }
 
   /**
    * The result of closing a file.
    *
    * @param removal says whether the home may free the memory now
-   * @param atHome whether the inode lives on and its home still has the authoritative size and
-   *     times
+   * @param atHome whether the inode lives on without a writer, and its home still has the
+   *     authoritative size and times
    */
   record Closed(Removal removal, boolean atHome) {
     public static final Closed DONE = new Closed(Removal.NOTHING, false);

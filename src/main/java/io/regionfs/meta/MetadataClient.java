@@ -68,10 +68,10 @@ public final class MetadataClient implements Metadata {
   private final Environment environment;
   private final LeaderCalls calls;
   private final NodeCache cache;
-  private final LeasedOpens leasedOpens;
+  private final Holdings holdings;
   private final Commands commands;
   private final CachedQueries queries;
-  private final PartialLeases partial;
+
   private final LockCalls locks;
   private final EvictionCalls evictions;
 
@@ -90,16 +90,15 @@ public final class MetadataClient implements Metadata {
   public MetadataClient(Environment environment, Replicas replicas, MetadataClientOptions options) {
     this.environment = environment;
     this.cache = new NodeCache(environment);
-    this.leasedOpens = new LeasedOpens(cache);
-    this.partial = new PartialLeases(cache);
+    this.queries =
+        new CachedQueries(
+            environment, cache, this::answerUnderLease, inode -> delegated().holds(inode));
+    this.holdings = new Holdings(cache, queries);
     this.evictions = new EvictionCalls(environment, this::callBehindJournal);
     this.known = new KnownNodes(environment, this::tryToListNodes, this::nodes);
     this.calls = new LeaderCalls(environment, replicas, options);
-    this.commands = new Commands(environment, calls, cache, leasedOpens);
+    this.commands = new Commands(environment, calls, cache, holdings);
     this.locks = new LockCalls(environment, commands, calls, cache);
-    this.queries =
-        new CachedQueries(
-            environment, cache, this::answer, inode -> commands.delegated().holds(inode));
   }
 
   private Reply call(Operation.Builder operation) {
@@ -113,8 +112,23 @@ public final class MetadataClient implements Metadata {
   }
 
   private Reply answer(Query.Builder query) {
-    Reply own = query.getList().getForLeases() ? null : commands.delegated().answer(query);
+    Reply own = commands.delegated().answer(query);
     return own == null ? calls.answer(commands.request().setQuery(query)) : own;
+  }
+
+  /** No later leader shows a change while this node's lease lasts, which saves the barrier. */
+  private Reply answerUnderLease(Query.Builder query) {
+    Reply own = query.getList().getForLeases() ? null : commands.delegated().answer(query);
+    if (own != null) {
+      return own;
+    }
+    NodeCache.Question asked = cache.question();
+    long term = cache.leaseTermSince(asked);
+    Request.Builder request = commands.request().setQuery(query).setLeaseTerm(term);
+    Reply reply = calls.answer(request);
+    return term == 0 || cache.leaseTermSince(asked) == term
+        ? reply
+        : calls.answer(request.clearLeaseTerm());
   }
 
   @Override
@@ -136,13 +150,28 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
+  public boolean wasAbsent(InodeId parent, Name name) {
+    return cache.filters().wasAbsent(parent, name);
+  }
+
+  @Override
   public @Nullable InodeId cachedChild(InodeId parent, Name name) {
     return queries.child(parent, name);
   }
 
   @Override
-  public boolean hasPartialLease(InodeId inode) {
-    return partial.isHeld(inode);
+  public boolean isHeld(InodeId inode) {
+    return cache.find(inode, CachedInode::holding) != null;
+  }
+
+  @Override
+  public @Nullable Holding holding(InodeId file) {
+    return holdings.of(file, commands.delegated());
+  }
+
+  @Override
+  public void carry(WaitingCloses closes) {
+    commands.carry(closes);
   }
 
   @Override
@@ -178,10 +207,7 @@ public final class MetadataClient implements Metadata {
   public Attributes create(NewInode inode) {
     Reply reply =
         inode.open()
-            ? partial.open(
-                () ->
-                    commands.sendAsMember(
-                        node -> Operations.createOpen(inode, node), inode.parent()))
+            ? commands.sendAsMember(node -> Operations.createOpen(inode, node), inode.parent())
             : commands.send(Operations.create(inode), inode.parent());
     Attributes made = attributes(reply);
     evictions.learn(reply, inode.parent(), made.inode());
@@ -230,11 +256,9 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public Attributes open(InodeId inode, boolean write) {
+    calls.awaitCloses(inode);
     Reply reply =
-        partial.open(
-            () ->
-                commands.sendAsMember(
-                    node -> Operations.open(inode, node, write), write ? inode : null));
+        commands.sendAsMember(node -> Operations.open(inode, node, write), write ? inode : null);
     if (write) {
       evictions.learn(reply, inode);
     }
@@ -243,17 +267,17 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public @Nullable Attributes openUnderLease(InodeId file) {
-    return leasedOpens.open(file, commands.delegated());
+    return holdings.open(file, commands.delegated());
   }
 
   @Override
   public boolean closeUnderLease(InodeId file) {
-    return leasedOpens.close(file);
+    return holdings.close(file);
   }
 
   @Override
   public void onDoubtfulOpens(Consumer<List<InodeId>> listener) {
-    leasedOpens.listen(listener);
+    holdings.listen(listener);
   }
 
   @Override
@@ -297,8 +321,7 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public byte[] xattr(InodeId inode, byte[] name) {
-    ByteString asked = ByteString.copyFrom(name);
-    return queries.xattr(inode, asked, partial.isHeld(inode));
+    return queries.xattr(inode, ByteString.copyFrom(name));
   }
 
   @Override
@@ -494,7 +517,7 @@ public final class MetadataClient implements Metadata {
    * that are no longer among them are closed, unless they are open here.
    */
   public void inheritOpens(Set<InodeId> files) {
-    leasedOpens.inherit(files);
+    holdings.inherit(files);
   }
 
   /**
@@ -543,8 +566,8 @@ public final class MetadataClient implements Metadata {
     return locks;
   }
 
-  LeasedOpens leasedOpens() {
-    return leasedOpens;
+  Holdings holdings() {
+    return holdings;
   }
 
   NodeCache cache() {
@@ -749,7 +772,7 @@ public final class MetadataClient implements Metadata {
 
       @Override
       public void onUnclaimedOpen(Reply created) {
-        leasedOpens.onUnclaimed(created);
+        holdings.onUnclaimed(created);
       }
 
       @Override
@@ -758,7 +781,7 @@ public final class MetadataClient implements Metadata {
         for (long file : files) { // a stream would slow down each removal
           inodes.add(new InodeId(file));
         }
-        return leasedOpens.report(inodes);
+        return holdings.report(inodes);
       }
 
       @Override

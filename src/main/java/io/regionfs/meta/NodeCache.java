@@ -1,6 +1,8 @@
 package io.regionfs.meta;
 
+import io.regionfs.meta.CachedInode.Place;
 import io.regionfs.meta.Metadata.ForgetListener;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Grant;
 import io.regionfs.proto.NewAccessTime;
@@ -36,12 +38,14 @@ final class NodeCache {
   private static final int MOST_INODES =
       (int) Math.min(200_000, Runtime.getRuntime().maxMemory() >> 13);
 
+  private static final int MOST_UNUSED = 2_000;
   private static final long MOST_WEIGHT = 10L * MOST_INODES;
 
   private final Environment environment;
   private final long mostInodes;
   private final long mostWeight;
 
+  private final NameFilters filters = new NameFilters();
   private final CacheGenerations generations = new CacheGenerations();
 
   /** Replaced by an empty one when everything is dropped. */
@@ -90,6 +94,10 @@ final class NodeCache {
     return new GrantedInodes(term, mostInodes, mostWeight);
   }
 
+  NameFilters filters() {
+    return filters;
+  }
+
   void listen(ForgetListener newListener) {
     listener = newListener;
   }
@@ -117,9 +125,20 @@ final class NodeCache {
     return leaseEnd - environment.nanos() > 0;
   }
 
+  /** The inode of a name, by the lease on that inode. */
+  @Nullable Attributes at(Place place) {
+    InodeId inode = store.at(place);
+    Holding held =
+        inode == null
+            ? null
+            : find(inode, cached -> place.equals(cached.place()) ? cached.asked() : null);
+    return held == null ? null : held.file();
+  }
+
   long leasedNanos(InodeId inode) {
     long left = leasedNanos();
-    return left > 0 && find(inode, CachedInode::attributes) != null ? left : 0;
+    Holding held = left > 0 ? find(inode, CachedInode::holding) : null;
+    return held != null && !held.othersWrite() ? left : 0;
   }
 
   /** The latest term that the node has heard of. */
@@ -150,6 +169,26 @@ final class NodeCache {
     return new Question(store, time);
   }
 
+  /** The term of the lease if it has lasted since the question; otherwise 0. */
+  long leaseTermSince(Question question) {
+    return isHeld() && store == question.store ? question.store.term() : 0;
+  }
+
+  /**
+   * As {@link #fill}, for the file that the reply to a command grants.
+   *
+   * @param sent from after {@link #change}
+   * @param changing what the command touches; {@link #changed} has not been called yet
+   */
+  void fillAfterCommand(
+      Question sent, Grant grant, List<InodeId> changing, Consumer<CachedInode> part) {
+    long file = grant.getFile().getInode();
+    int own = changing.contains(new InodeId(file)) ? 1 : 0;
+    if (isOfThisTerm(sent, grant)) {
+      sent.store.fill(file, part, () -> generations.mayFill(file, sent.time, own));
+    }
+  }
+
   /**
    * Caches a part of an answer, if the service has granted the inode and the answer is not
    * outdated.
@@ -177,7 +216,7 @@ final class NodeCache {
    */
   void fillGranted(Question question, InodeId inode, Consumer<CachedInode> part) {
     question.store.fill(
-        inode.value(), part, () -> generations.mayFill(inode.value(), question.time));
+        inode.value(), part, () -> generations.mayFill(inode.value(), question.time, 0));
   }
 
   boolean isOfThisTerm(Question question, Grant grant) {
@@ -204,6 +243,30 @@ final class NodeCache {
   }
 
   // ---- forgetting
+
+  /**
+   * The leases that are no longer worth having if one of these files is recalled: no program has
+   * used it or them since they were listed together, and their directory is changing.
+   */
+  List<Long> unusedBeside(List<InodeId> recalled) {
+    GrantedInodes current = store;
+    for (InodeId file : recalled) {
+      CachedInode cached = current.get(file.value());
+      Place place = cached != null && cached.isUnasked() ? cached.place() : null;
+      if (cached != null && place != null && current.get(place.directory().value()) == null) {
+        return cached.listedWith().stream()
+            .map(InodeId::value)
+            .filter(other -> isUnasked(current.get(other)))
+            .limit(MOST_UNUSED)
+            .toList();
+      }
+    }
+    return List.of();
+  }
+
+  private static boolean isUnasked(@Nullable CachedInode cached) {
+    return cached != null && cached.isUnasked();
+  }
 
   /** Drops inodes that the leader of a term has recalled. */
   void recalled(long term, List<InodeId> inodes) {
@@ -289,7 +352,7 @@ final class NodeCache {
   /** The command has ended, or nobody waits for its outcome any more. */
   void changed(List<InodeId> inodes) {
     for (InodeId inode : inodes) {
-      drop(inode);
+      filters.onSeen(inode);
       generations.changed(inode.value());
     }
   }

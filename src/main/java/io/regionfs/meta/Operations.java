@@ -129,7 +129,11 @@ final class Operations {
   static Operation.Builder closeFiles(List<Closing> closings, NodeId node) {
     CloseFiles.Builder files = CloseFiles.newBuilder();
     for (Closing closing : closings) {
-      files.addCloses(message(closing.inode(), node, closing.stat()));
+      Close.Builder close = message(closing.inode(), node, closing.stat());
+      if (closing.mtimeBefore() != null) {
+        close.setMtimeBefore(Messages.time(closing.mtimeBefore()));
+      }
+      files.addCloses(close);
     }
     return Operation.newBuilder().setCloseFiles(files);
   }

@@ -17,11 +17,11 @@ import java.util.function.Supplier;
 /**
  * Answers recalls of the metadata service. It answers after the node's cache and its {@link
  * Metadata.ForgetListener} have dropped the inodes. The answer lists those that are open under a
- * lease ({@link LeasedOpens}).
+ * lease ({@link Holdings}).
  */
 public final class RecallHandler implements RpcHandler, AutoCloseable {
   private final NodeCache cache;
-  private final LeasedOpens opens;
+  private final Holdings opens;
   private final RecentOpens recentOpens;
   private final LockCalls locks;
   private final Supplier<DelegatedDirectories> delegated;
@@ -39,7 +39,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
     this.allowances = new Workers(metadata.environment(), "allowance-returns", 1);
     this.looks = new Workers(metadata.environment(), "journal-recalls", 1);
     this.cache = metadata.cache();
-    this.opens = metadata.leasedOpens();
+    this.opens = metadata.holdings();
     this.recentOpens = metadata.evictions().opens();
     this.locks = metadata.locks();
     this.delegated = metadata::delegated;
@@ -89,6 +89,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
 
   private void answer(Recall recall, RpcResponder responder) {
     List<InodeId> inodes = recall.getInodesList().stream().map(InodeId::new).toList();
+    List<Long> spare = cache.unusedBeside(inodes);
     try {
       if (recall.getAccessTimesCount() > 0) {
         cache.accessed(recall.getAccessTimesList());
@@ -108,6 +109,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
     responder.reply(
         Reply.newBuilder()
             .addAllLeasedOpens(open)
+            .addAllUnusedLeases(spare)
             .addAllRecentOpens(recentOpens.take(inodes))
             .addAllRecentOpens(
                 recentOpens.take(recall.getDelegatedList().stream().map(InodeId::new).toList()))

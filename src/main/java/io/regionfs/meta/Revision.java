@@ -32,6 +32,9 @@ public final class Revision {
   /** A file stays unsettled while a node that has lost its lease may still write to it. */
   public static final int KEEPS_LAPSED_WRITES = 4;
 
+  /** A command carries the opens that the leader makes on behalf of nodes. */
+  public static final int CARRIES_OPENS = 4;
+
   public static final int LATEST = 4;
 
   private Revision() {}

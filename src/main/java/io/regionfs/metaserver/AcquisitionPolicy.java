@@ -71,6 +71,11 @@ final class AcquisitionPolicy {
     if (query.hasLookup() || query.hasList()) {
       readers.note(NamedInodes.of(query), node, clock.getAsLong());
     }
+    if (request.getOperation().hasAcquireInodes()) {
+      // Of two nodes that ask at once, the second would get files without their directory.
+      writers.note(
+          request.getOperation().getAcquireInodes().getDirectory(), node, clock.getAsLong());
+    }
     for (long directory : Footprint.directories(request.getOperation())) {
       writers.note(directory, node, clock.getAsLong());
     }

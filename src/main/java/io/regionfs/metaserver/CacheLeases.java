@@ -1,6 +1,5 @@
 package io.regionfs.metaserver;
 
-import io.regionfs.meta.PartialLeases;
 import io.regionfs.meta.ReadReports;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.Delegations;
@@ -8,17 +7,14 @@ import io.regionfs.metaserver.state.LockRights;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.state.Replica;
-import io.regionfs.proto.Attributes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
-import io.regionfs.proto.Grant;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.RecentOpen;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
-import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -28,7 +24,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -70,17 +65,18 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>Files that are open under a lease.</b> A node may open a file on which it has a lease
  *       without a call. So a grant leaves the table only by a recall, or by a command of the node
  *       that says that it has dropped the inode; a node does not say so of such a file. See {@link
- *       RemovalFences}.
- *   <li><b>The only writer of a file</b> gets a lease on it, although the home has its size and
- *       times. A further writer counts as a change.
+ *       UnloggedOpens}.
+ *   <li><b>A lease on a file that is being written</b> does not cover size and times, which the
+ *       home has. Only the sole writer may cache pages, so a further writer counts as a change.
+ *   <li><b>A lease covers the names of its inode</b>, whatever else changes in their directories.
  *   <li><b>Nodes that write a file</b> count as holders of a lease on it when it gets a set-user-id
  *       bit, a set-group-id bit or a capability. A write removes these, and the nodes do not ask
  *       before each write whether there are any.
  *   <li><b>Delegated inodes</b> get no grants. See {@link JournalRecalls}.
  *   <li><b>Access times</b> that reads move are the one exception to the guarantee. The leases
  *       stay, and their holders get a notice that nobody waits for.
- *   <li><b>{@linkplain PartialLeases Partial leases}</b> follow the same rules under a key of their
- *       own. A change of an inode is also one of this key, unless it only changes names in it.
+ *   <li><b>A holder's query needs no barrier.</b> While the node's lease of this term lasts, no
+ *       later leader shows a change. The node checks that lease when the answer has arrived.
  *   <li><b>A new leader</b> does not know who holds leases, nor which changes of the last term were
  *       still pending. It answers no query and no command until each node that was a member has
  *       dropped all grants of earlier terms, or until one cache lease has passed since the term
@@ -105,13 +101,10 @@ final class CacheLeases {
   static final int MOST_GRANTS = (int) Math.min(1_000_000, Runtime.getRuntime().maxMemory() >> 10);
 
   /**
-   * How long an inode gets no leases after a recall. Leases on an inode that changes all the time
-   * are not worth their recalls.
+   * How long a directory gets no leases after a recall. Leases on an inode that changes all the
+   * time are not worth their recalls.
    */
   static final Duration COOLING = Duration.ofMillis(250);
-
-  private static final int BYTES_PER_GRANT = 10;
-  private static final int ENVELOPE_BYTES = 64;
 
   /** While a change is pending, the ends of cache leases are noticed this late at most. */
   private static final Duration TICK = Duration.ofMillis(50);
@@ -128,7 +121,8 @@ final class CacheLeases {
 
   private final DelegationRecalls delegations;
   private final JournalRecalls journals;
-  private final RemovalFences fences;
+  private final UnloggedOpens opens;
+  private final Grants granting;
 
   /** The commands in progress. A repeated command gets the reply of the first. */
   private final Map<Caller, Call> calls = new HashMap<>();
@@ -151,16 +145,8 @@ final class CacheLeases {
 
     @Nullable PendingChange hold;
 
-    /** The partial lease on the file that the command has opened. */
-    @Nullable Grant grant;
-
     Call(Request request) {
       this.request = request;
-    }
-
-    Reply withGrant(Reply plain) {
-      Grant given = grant;
-      return given == null ? plain : plain.toBuilder().setGrant(given).build();
     }
 
     boolean forgot(long inode) {
@@ -179,7 +165,7 @@ final class CacheLeases {
       @Nullable NodeCalls nodes,
       DelegationRecalls delegations,
       JournalRecalls journals,
-      ProxyOpens opens,
+      Proposals proposals,
       Consumer<List<RecentOpen>> recentOpens,
       ServiceMetrics metrics) {
     this.delegations = delegations;
@@ -188,7 +174,8 @@ final class CacheLeases {
     this.replica = replica;
     this.metrics = metrics;
     this.recalls = new RecallTracker(grants, cacheLease, COOLING, this::recallFrom);
-    this.fences = new RemovalFences(replica, recalls, opens, term::now);
+    this.opens = new UnloggedOpens(term, replica, recalls, proposals);
+    this.granting = new Grants(term, grants, recalls, opens, metrics);
     this.ticks = new Alarm(term, this::tick);
     this.outboxes =
         nodes == null
@@ -217,6 +204,19 @@ final class CacheLeases {
     if (outboxes != null) {
       addition.accept(outboxes.of(node));
     }
+  }
+
+  UnloggedOpens opens() {
+    return opens;
+  }
+
+  /** Answers a node that has a lease of this term; null if the query has to wait for anything. */
+  @Nullable Reply answerHolder(Request request) {
+    return outboxes != null
+            && recalls.earlierTerms() == null
+            && replica.read(names -> attempt(names, request, List.of())) instanceof Reply reply
+        ? reply
+        : null;
   }
 
   /** Answers a query about names and inodes whose barrier has passed. */
@@ -270,7 +270,7 @@ final class CacheLeases {
   /** Returns the reply, or the {@link PendingChange} or {@link Delegated} to wait for. */
   private Object attempt(Namespace namespace, Request request, List<Integer> heard) {
     Query query = request.getQuery();
-    Reply reply = namespace.query(query);
+    Reply reply = namespace.withNewNames(query, namespace.query(query));
     Delegations delegated = namespace.inodes().delegations();
     if (!delegated.isEmpty()) {
       List<Long> held = DelegatedAnswers.heldFor(delegated, request, reply);
@@ -292,26 +292,15 @@ final class CacheLeases {
       }
       reply = withoutHeld(reply);
     }
-    if (request.getNode() == 0 || outboxes == null) {
-      return reply;
+    return mayGrant() ? granting.withLeases(namespace, request, reply) : reply;
+  }
+
+  /** Also has room made in the table. */
+  private boolean mayGrant() {
+    if (grants.isNearlyFull()) {
+      ticks.setWithin(TICK);
     }
-    long now = term.now();
-    LeaseHolder holder = recalls.grantee(request.getNode(), now);
-    if (holder == null || !namespace.nodes().isLiving(request.getNode())) {
-      return reply;
-    }
-    long asked = query.getPartialLease() ? 0 : query.getAttributesOf();
-    if (asked != 0
-        && !delegated.isDelegated(asked)
-        && namespace.isOnlyWriter(asked, request.getNode())) {
-      return granted(namespace, reply, holder, List.of(asked), inode -> true);
-    }
-    List<Long> keepable = new ArrayList<>(AffectedInodes.keepable(namespace, query, reply));
-    keepable.removeIf(delegated::isDelegated);
-    if (query.getPartialLease()) {
-      keepable = keepable.stream().map(PartialLeases::key).toList();
-    }
-    return granted(namespace, reply, holder, keepable, inode -> recalls.isCool(inode, now));
+    return outboxes != null && recalls.earlierTerms() == null;
   }
 
   /**
@@ -330,47 +319,10 @@ final class CacheLeases {
     return page == null ? reply : reply.toBuilder().setPage(page).build();
   }
 
-  private Reply granted(
-      Namespace namespace,
-      Reply reply,
-      LeaseHolder holder,
-      List<Long> inodes,
-      LongPredicate worthIt) {
-    // A page has left room for its grants.
-    int most = reply.hasPage() ? RpcTransport.MAX_CALL_BYTES : RpcTransport.MAX_MESSAGE_BYTES;
-    int room = most - ENVELOPE_BYTES - reply.getSerializedSize();
-    List<Long> granted = new ArrayList<>(inodes.size());
-    Set<Long> fenced = inodes.isEmpty() ? Set.of() : fences.fenced(namespace, holder.node());
-    for (long inode : inodes) {
-      if (fenced.contains(inode)) {
-        continue;
-      }
-      room -= BYTES_PER_GRANT;
-      if (room >= 0 && worthIt.test(inode) && grant(inode, holder)) {
-        granted.add(inode);
-      }
-    }
-    if (granted.isEmpty()) {
-      return reply;
-    }
-    metrics.granted(granted.size());
-    return reply.toBuilder()
-        .setGrant(Grant.newBuilder().setTerm(term.number()).addAllInodes(granted))
-        .build();
-  }
-
-  /** False if the table is full. */
-  private boolean grant(long inode, LeaseHolder holder) {
-    if (grants.isNearlyFull()) {
-      ticks.setWithin(TICK);
-    }
-    return grants.add(inode, holder.number());
-  }
-
-  /** See {@link RemovalFences#guard}. */
+  /** See {@link UnloggedOpens#guard}. */
   CompletableFuture<Reply> guard(
       Request request, Operation operation, Supplier<CompletableFuture<Reply>> proposal) {
-    return fences.guard(request, operation, proposal);
+    return opens.guard(request, operation, proposal);
   }
 
   /**
@@ -383,10 +335,22 @@ final class CacheLeases {
     Call call = new Call(request);
     Call first = calls.putIfAbsent(caller, call);
     if (first != null) {
-      return first.reply;
+      return first.reply.thenCompose( // only a first attempt may be refused without the log
+          reply ->
+              first.applied
+                      || request.getFirstAttempt()
+                      || !first.request.getFirstAttempt()
+                      || !NameRaces.isLoss(reply)
+                  ? first.reply
+                  : command(request, proposal));
     }
     Term.attempt(proposal)
-        .thenCompose(reply -> held(call, call.withGrant(reply)))
+        .thenCompose(reply -> held(call, reply))
+        .thenApply(
+            reply ->
+                mayGrant()
+                    ? replica.<Reply>read(names -> granting.withLeaseOnFile(names, request, reply))
+                    : reply)
         .whenComplete(
             (reply, failure) -> {
               calls.remove(caller);
@@ -415,16 +379,6 @@ final class CacheLeases {
     List<Long> inodes = new ArrayList<>(changes.count());
     for (int i = 0; i < changes.count(); i++) {
       inodes.add(changes.inode(i));
-      if (!PartialLeases.survive(operation, changes.inode(i))) {
-        inodes.add(PartialLeases.key(changes.inode(i)));
-      }
-    }
-    long written = operation.getOpen().getWrite() ? operation.getOpen().getInode() : 0;
-    if (written != 0 && reply.getErrno() == 0 && !inodes.contains(written)) {
-      inodes.add(written); // the only writer so far may have a lease
-      if (call == null || !call.request.getPartialLease()) { // writers that take turns keep theirs
-        inodes.add(PartialLeases.key(written));
-      }
     }
     int actor = call == null ? 0 : call.request.getNode();
     if (ReadReports.isReport(operation)) {
@@ -450,13 +404,6 @@ final class CacheLeases {
       onHomeEnded(operation.getExpireNode().getNode());
     }
     if (call != null) {
-      // A repeated command changes nothing, and its reply may be outdated.
-      if (call.request.getPartialLease()
-          && (operation.hasCreate()
-              ? changes.count() > 0
-              : written != 0 && isCurrent(reply.getAttributes()))) {
-        call.grant = partialGrant(actor, reply.getAttributes().getInode());
-      }
       call.hold = hold;
       call.applied = true;
     }
@@ -471,30 +418,6 @@ final class CacheLeases {
     }
   }
 
-  /** Whether only the open has changed these attributes, and the file has a name. */
-  private boolean isCurrent(Attributes beforeOpen) {
-    Query query = Query.newBuilder().setAttributesOf(beforeOpen.getInode()).build();
-    return beforeOpen.getLinks() > 0
-        && beforeOpen.toBuilder()
-            .setAtHome(true)
-            .build()
-            .equals(replica.read(names -> names.query(query)).getAttributes());
-  }
-
-  /** None under a quota: the close would be late, and a removed file counts until then. */
-  private @Nullable Grant partialGrant(int node, long file) {
-    if (replica.<Boolean>read(names -> names.countsForQuota(file))) {
-      return null;
-    }
-    LeaseHolder holder = outboxes == null ? null : recalls.grantee(node, term.now());
-    long key = PartialLeases.key(file);
-    if (holder == null || !grant(key, holder)) {
-      return null;
-    }
-    metrics.granted(1);
-    return Grant.newBuilder().setTerm(term.number()).addInodes(key).build();
-  }
-
   /**
    * Adds a lease that the node did not ask for, so that it gets a recall. A recall is the only way
    * for a node that writes a file to hear that the file has got privileges, and for a node that has
@@ -503,7 +426,7 @@ final class CacheLeases {
   private void grantTo(int node, long inode) {
     LeaseHolder holder = recalls.grantee(node, term.now());
     if (holder != null) {
-      grant(inode, holder);
+      grants.add(inode, holder.number());
     }
   }
 

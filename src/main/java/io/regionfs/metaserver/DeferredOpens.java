@@ -1,6 +1,7 @@
 package io.regionfs.metaserver;
 
 import io.regionfs.proto.Close;
+import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -9,9 +10,10 @@ import java.util.Map;
 
 /**
  * Opens and closes of read-only files that were answered while the log had no room. So files can be
- * read although the log is full. These operations enter the log before the next command that it
- * accepts, so a file is not removed while a node reads it. The list is lost when the leader's term
- * ends; then a file may be removed while it is read, unless it is open under a lease.
+ * read although the log is full. Opens on behalf of nodes wait here too. These operations enter the
+ * log before the next command that it accepts, so a file is not removed while a node reads it. The
+ * list is lost when the leader's term ends; then a file may be removed while it is read, unless it
+ * is open under a lease.
  */
 final class DeferredOpens {
   /** If so many operations are deferred, no more files are opened. */
@@ -22,6 +24,8 @@ final class DeferredOpens {
    * both.
    */
   private final Map<Reader, Operation> deferred = new LinkedHashMap<>();
+
+  private static final int MOST_IN_A_COMMAND = 1_000;
 
   private record Reader(long inode, int node) {}
 
@@ -77,5 +81,18 @@ final class DeferredOpens {
    */
   Iterator<Operation> all() {
     return deferred.values().iterator();
+  }
+
+  /** All that is deferred, if it is so few opens that a command can carry them; otherwise none. */
+  List<Open> ifFewOpens() {
+    return !deferred.isEmpty()
+            && deferred.size() <= MOST_IN_A_COMMAND
+            && deferred.values().stream().allMatch(Operation::hasOpen)
+        ? deferred.values().stream().map(Operation::getOpen).toList()
+        : List.of();
+  }
+
+  void clear() {
+    deferred.clear();
   }
 }

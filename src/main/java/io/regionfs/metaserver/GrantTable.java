@@ -58,6 +58,22 @@ final class GrantTable {
     return true;
   }
 
+  boolean contains(long inode, int holder) {
+    return part(inode).find(inode, holder) >= 0;
+  }
+
+  /** Removes the pair. False if it was absent. */
+  boolean remove(long inode, int holder) {
+    Part part = part(inode);
+    int slot = part.find(inode, holder);
+    if (slot >= 0) {
+      part.free(slot);
+      part.used--;
+      size--;
+    }
+    return slot >= 0;
+  }
+
   /** Whether anybody but this holder has a lease on the inode. */
   boolean hasOther(long inode, int holder) {
     return part(inode).hasOther(inode, holder);

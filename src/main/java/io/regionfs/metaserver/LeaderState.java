@@ -40,7 +40,7 @@ final class LeaderState {
   private final NodeMembership members;
   private final ClientLeases clients;
   private final CacheLeases caches;
-  private final ProxyOpens opens;
+  private final NameRaces races;
   private final DelegationRecalls delegations;
   private final JournalRecalls journals;
   private final EndedExports exports;
@@ -83,7 +83,7 @@ final class LeaderState {
             term,
             options.releaseAfter(),
             options.lease().dividedBy(ATTEMPTS_PER_LEASE));
-    this.opens = new ProxyOpens(term, replica, proposals);
+    this.races = new NameRaces(replica, proposals);
     this.caches =
         new CacheLeases(
             term,
@@ -92,7 +92,7 @@ final class LeaderState {
             nodes,
             delegations,
             journals,
-            opens,
+            proposals,
             this::opened,
             metrics);
     this.reconciler =
@@ -108,7 +108,6 @@ final class LeaderState {
             proposals,
             leases,
             caches,
-            opens,
             new SoleNode(term, replica, journals),
             nodes,
             this::lookForUnsettled);
@@ -183,7 +182,16 @@ final class LeaderState {
     }
     return caches
         .command(request, () -> begin(request, request.getOperation()))
-        .thenApply(reply -> evictions.marked(request, reply));
+        .thenApply(reply -> evictions.marked(request, withoutFutileSettling(request, reply)));
+  }
+
+  /** A node that hears that its file stays at home tries to settle it. Only the last writer can. */
+  private Reply withoutFutileSettling(Request request, Reply reply) {
+    long file = request.getOperation().getClose().getInode();
+    return reply.getRemoval().getAtHome()
+            && replica.<Boolean>read(names -> names.unsettled(file, 1).isEmpty())
+        ? FixedReplies.NOTHING_REMOVED
+        : reply;
   }
 
   private CompletableFuture<Reply> begin(Request request, Operation operation) {
@@ -308,15 +316,7 @@ final class LeaderState {
         changesLimits(operation) ? journals.recallAll() : CompletableFuture.completedFuture(null);
     return known
         .thenCompose(sent -> allowances.measured(request, operation))
-        .thenCompose(
-            measured ->
-                caches.guard(
-                    request,
-                    operation,
-                    () ->
-                        locks
-                            .logged()
-                            .propose(measured, judged -> proposeUnlessReplaced(request, judged))))
+        .thenCompose(measured -> races.decide(request, () -> proposeFenced(request, measured)))
         .thenCompose(
             reply -> {
               if (waitsForReturn(reply)) {
@@ -340,6 +340,13 @@ final class LeaderState {
               }
               return afterRecalls(operation, reply);
             });
+  }
+
+  private CompletableFuture<Reply> proposeFenced(Request request, Operation operation) {
+    return caches.guard(
+        request,
+        operation,
+        () -> locks.logged().propose(operation, judged -> proposeUnlessReplaced(request, judged)));
   }
 
   /** A command may have waited here for longer than its process has lived. */
@@ -414,6 +421,7 @@ final class LeaderState {
 
   /** Called when a command was applied, in the same event. Nothing may be proposed here. */
   void applied(Command command, Reply reply, Changes changes) {
+    caches.opens().applied(command, reply);
     if (waitsForReturn(reply)) {
       return; // nothing was applied
     }
@@ -427,7 +435,6 @@ final class LeaderState {
     Changes seen = command.getOperation().hasDelegated() ? NO_CHANGES : changes;
     caches.changed(command, reply, seen);
     exports.applied(command.getOperation());
-    opens.applied(command, reply);
     absent.applied(command.getOperation());
     evictions.applied(command, reply, changes);
     locks.applied(command.getOperation(), reply, seen.granted());

@@ -58,7 +58,7 @@ final class NodeMembership {
   private final Proposals proposals;
   private final Leases leases;
   private final CacheLeases caches;
-  private final ProxyOpens opens;
+
   private final SoleNode sole;
   private final NodeAdmission admission;
 
@@ -72,14 +72,13 @@ final class NodeMembership {
       Proposals proposals,
       Leases leases,
       CacheLeases caches,
-      ProxyOpens opens,
       SoleNode sole,
       @Nullable NodeCalls nodes,
       Runnable changed) {
     this.admission = new NodeAdmission(replica, leases, options.cacheLease(), nodes);
     this.changed = changed;
     this.caches = caches;
-    this.opens = opens;
+
     this.sole = sole;
     this.options = options;
     this.term = term;
@@ -173,7 +172,7 @@ final class NodeMembership {
     answer
         .setAlone(hasOnlyOne())
         .setAllowsLeasedOpens(true)
-        .addAllCountedOpens(opens.toConfirm(node));
+        .addAllCountedOpens(caches.opens().toConfirm(node));
     if (answer.getAlone()) {
       sole.onToldAlone(node);
     }

@@ -117,6 +117,7 @@ final class OrphanReconciler implements Passes.Work {
       lookSoonFor(operation.getClose().getInode());
     }
     operation.getCloseFiles().getClosesList().forEach(close -> lookSoonFor(close.getInode()));
+    operation.getCloses().getClosesList().forEach(close -> lookSoonFor(close.getInode()));
     if (operation.hasEndLapsedWrites() || operation.hasForgetNode()) {
       look();
     }

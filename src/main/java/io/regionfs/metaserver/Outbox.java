@@ -59,7 +59,7 @@ final class Outbox {
       Replica replica,
       NodeCalls nodes,
       RecallTracker recalls,
-      ProxyOpens opens,
+      UnloggedOpens opens,
       Consumer<List<RecentOpen>> recentOpens,
       ServiceMetrics metrics) {}
 
@@ -167,9 +167,9 @@ final class Outbox {
     }
   }
 
-  /** The files that the answer lists as open are opened for the node before anything goes on. */
   private void onLeasesDropped(LeaseHolder holder, Reply answer, long start) {
-    context.opens.open(node, answer.getLeasedOpensList());
+    context.opens.onClaimed(node, answer.getLeasedOpensList());
+    context.recalls.recallUnused(holder, answer.getUnusedLeasesList(), context.term.now());
     context.recentOpens.accept(answer.getRecentOpensList());
     context.metrics.recalled(start);
     context.recalls.answered(holder, context.term.now());

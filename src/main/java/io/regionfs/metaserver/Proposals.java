@@ -9,6 +9,7 @@ import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.ChangeTimes;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Command;
+import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
@@ -109,15 +110,10 @@ final class Proposals {
             });
   }
 
-  /**
-   * Proposes opens for reading on behalf of nodes. If there is no room for them now, they enter the
-   * log before the next command that it takes.
-   */
-  void proposeOpens(List<Operation> opens) {
-    opens.forEach(deferred::oweAnyway);
-    if (admission.refusal(opens.get(0)).isEmpty()) {
-      var unused = sendDeferred();
-    }
+  /** Has an open for reading on behalf of a node enter the log before the next command. */
+  void openFirst(int node, long file) {
+    deferred.oweAnyway(
+        Operation.newBuilder().setOpen(Open.newBuilder().setNode(node).setInode(file)).build());
   }
 
   private CompletableFuture<Reply> propose(Command.Builder command) {
@@ -128,6 +124,14 @@ final class Proposals {
   }
 
   private CompletableFuture<Reply> sendAfterDeferred(Command.Builder command) {
+    List<Open> opens = deferred.ifFewOpens();
+    if (!opens.isEmpty() && command.getRevision() >= Revision.CARRIES_OPENS) {
+      CompletableFuture<Reply> outcome = send(command.clone().addAllOpens(opens));
+      if (isTaken(outcome)) {
+        deferred.clear();
+      }
+      return outcome;
+    }
     CompletableFuture<Reply> refused = sendDeferred();
     return refused == null ? send(command) : refused;
   }

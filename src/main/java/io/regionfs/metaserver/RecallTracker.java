@@ -35,6 +35,9 @@ import org.jspecify.annotations.Nullable;
 final class RecallTracker {
   private static final int EVICTED_AT_ONCE = 1000;
 
+  /** More than the kernel asks for one change. Together they cost about as much as a recall. */
+  private static final int QUESTIONS_PER_RECALL = 6;
+
   private final GrantTable grants;
   private final long cacheLeaseNanos;
   private final long coolingNanos;
@@ -44,7 +47,17 @@ final class RecallTracker {
   private final Map<Long, PendingChange> latest = new HashMap<>();
 
   /** Inodes that were recalled recently, with the time until which they get no new leases. */
-  private final Map<Long, Long> cooling = new HashMap<>();
+  private final Map<Long, Cooling> cooling = new HashMap<>();
+
+  /**
+   * @param changer the node that has changed the inode last; 0: not known
+   * @param questions of each node since that change
+   */
+  private record Cooling(long until, int changer, Map<Integer, Integer> questions) {
+    Cooling(long until, int changer) {
+      this(until, changer, new HashMap<>());
+    }
+  }
 
   private final Map<Integer, LeaseHolder> byNode = new HashMap<>();
 
@@ -134,12 +147,12 @@ final class RecallTracker {
     return nodes;
   }
 
-  boolean isCool(long inode, long now) {
-    if (cooling.isEmpty()) {
-      return true;
-    }
-    Long until = cooling.get(inode);
-    return until == null || until <= now;
+  /** A node has asked about a directory. Returns whether a lease is worth its recall. */
+  boolean onQuestion(long directory, int node, long now) {
+    Cooling known = cooling.get(directory);
+    return known == null
+        || known.until <= now
+        || known.questions.merge(node, 1, Integer::sum) >= QUESTIONS_PER_RECALL;
   }
 
   /**
@@ -156,6 +169,14 @@ final class RecallTracker {
       int actor,
       LongPredicate dropped,
       long now) {
+    for (long inode : inodes) {
+      Cooling known = cooling.get(inode);
+      if (known != null) {
+        boolean shared = known.changer != 0 && known.changer != actor;
+        long until = shared ? now + coolingNanos : known.until;
+        cooling.put(inode, new Cooling(until, actor));
+      }
+    }
     if (grants.size() == 0 && pendingChanges == 0) {
       return null;
     }
@@ -217,7 +238,7 @@ final class RecallTracker {
       LeaseHolder holder = byNumber.get(number);
       if (holder != null && !needsNone.test(holder.node())) {
         holder.owe(inode, hold, now);
-        cooling.put(inode, now + coolingNanos);
+        cooling.put(inode, new Cooling(now + coolingNanos, 0));
         caller.accept(holder);
       }
     }
@@ -333,7 +354,7 @@ final class RecallTracker {
     }
     evict(now);
     complete(over);
-    cooling.values().removeIf(until -> until <= now);
+    cooling.values().removeIf(one -> one.until <= now);
   }
 
   /**
@@ -360,6 +381,25 @@ final class RecallTracker {
     recall(inode, hold, node -> false, now);
     follow(hold, hold.inodes());
     keep(hold);
+  }
+
+  /** Recalls leases that their holder does not use, so that changes need not call it one by one. */
+  void recallUnused(LeaseHolder holder, List<Long> inodes, long now) {
+    for (long inode : inodes) {
+      if (grants.remove(inode, holder.number())) {
+        PendingChange hold = new PendingChange(List.of(inode));
+        holder.owe(inode, hold, now);
+        caller.accept(holder);
+        follow(hold, hold.inodes());
+        keep(hold);
+      }
+    }
+  }
+
+  /** Has the next change of a file recall it from the node again. False if there is no room. */
+  boolean keepAsHolder(int node, long file) {
+    LeaseHolder holder = byNode.get(node);
+    return holder != null && !grants.isNearlyFull() && grants.add(file, holder.number());
   }
 
   /**

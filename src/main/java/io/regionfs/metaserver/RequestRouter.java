@@ -99,6 +99,12 @@ final class RequestRouter {
 
   private CompletableFuture<Reply> query(LeaderState now, Request request) {
     queries++;
+    if (request.getLeaseTerm() == now.term().number()) {
+      Reply atOnce = now.caches().answerHolder(request);
+      if (atOnce != null) {
+        return CompletableFuture.completedFuture(atOnce);
+      }
+    }
     CompletableFuture<Void> barrier =
         metrics
             .timeBarrier(now.barrier(), environment.nanos())

@@ -43,7 +43,7 @@ class OpenInodesTest {
   }
 
   private static void open(OpenInodes opens, InodeId file) {
-    try (var hold = opens.open(file, false)) {
+    try (var hold = opens.open(file, true)) {
       assertThat(hold.inode().id()).isEqualTo(file);
     }
   }

@@ -204,7 +204,7 @@ class LeaderSearchTest {
     finished(command);
     Request lost = replicas.get(0).operations.get(1);
     Request repeated = replicas.get(1).operations.get(0);
-    assertThat(repeated).isEqualTo(lost);
+    assertThat(repeated).isEqualTo(lost.toBuilder().clearFirstAttempt().build());
     assertThat(repeated.getVersion()).isEqualTo(MetadataProtocol.VERSION);
   }
 

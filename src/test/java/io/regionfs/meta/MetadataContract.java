@@ -419,7 +419,8 @@ public abstract class MetadataContract {
     RegionStat stat = new RegionStat(5000, 8192, THEN, Instant.now());
     a.metadata.open(x, true);
     b.metadata.open(x, true);
-    assertThat(a.metadata.close(x, stat).atHome()).isTrue();
+    assertThat(a.metadata.close(x, stat).atHome()).as("the other one settles it").isFalse();
+    assertThat(a.metadata.attributes(x).atHome()).isTrue();
     assertThat(b.metadata.close(x, stat).atHome()).isTrue();
     a.metadata.open(x, true);
     assertThat(a.metadata.close(x, stat)).isEqualTo(Metadata.Closed.DONE);
@@ -693,6 +694,7 @@ public abstract class MetadataContract {
     awaitLease(b, top); // it can be told
     b.metadata.open(x, true);
     a.metadata.setAttributes(x, new AttributeChange(0755, null, null, null, null, null));
+    told.clear(); // of the lease that came with the open
     a.metadata.setXattr(x, "user.a".getBytes(UTF_8), capability, 0);
     b.metadata.setAttributes(x, new AttributeChange(04755, null, null, null, null, null));
     assertThat(told).as("nothing given, or by itself").isEmpty();

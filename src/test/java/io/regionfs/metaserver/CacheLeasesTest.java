@@ -264,14 +264,14 @@ class CacheLeasesTest extends ServiceFixture<ElectedLog> {
   }
 
   @Test
-  void whatIsChangedOftenIsNotGranted() {
-    granted(a, attributes(file));
-    done(command(chmod(file, 0600)));
-    assertThat(granted(a, attributes(file))).isEmpty();
-    done(command(chmod(file, 0700)));
+  void aDirectoryThatIsChangedOftenIsNotGranted() {
+    granted(a, attributes(ROOT));
+    done(command(chmod(ROOT, 0711)));
+    assertThat(granted(a, attributes(ROOT))).isEmpty();
+    done(command(chmod(ROOT, 0700)));
     assertThat(a.recalls).hasSize(1);
     pass(300);
-    assertThat(granted(a, attributes(file))).containsExactly(file);
+    assertThat(granted(a, attributes(ROOT))).containsExactly(ROOT);
   }
 
   @Test

@@ -234,7 +234,8 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   /**
    * For how many nanoseconds the kernel may cache the attributes of a file that it has just made,
    * so that it does not ask for them to finish the open. Call this before {@link #keepName}. Only
-   * if the name may be cached, nobody else can have changed the file.
+   * if the name may be cached, or the lease that came with the file lasts, nobody else can have
+   * changed the file.
    */
   public long keepNewAttributes(InodeId file) {
     KernelCacheShard shard = shard(file);

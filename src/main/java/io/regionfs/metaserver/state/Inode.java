@@ -215,6 +215,10 @@ class Inode {
     return ctime;
   }
 
+  final long mtime() {
+    return mtime;
+  }
+
   /** When the file was made or last written. Too early if a program has set its time back. */
   final long writtenAt() {
     return Math.max(btime, Math.min(mtime, ctime));
@@ -386,11 +390,11 @@ class Inode {
     }
   }
 
-  /** A checksum of everything that clients can see of this inode, without the names in it. */
+  /** A checksum of all that a lease on this inode covers, without the names in it. */
   final long visible() {
     Fingerprint print = new Fingerprint();
     addVisibleTo(print);
-    return print.value();
+    return print.add(opens == null ? 0 : opens.onlyWriter()).value();
   }
 
   private void addVisibleTo(Fingerprint print) {

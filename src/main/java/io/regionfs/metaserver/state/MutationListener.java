@@ -98,6 +98,7 @@ final class MutationListener {
       preImages.save(directory, entry);
     }
     sum -= entry.print(directory.id);
+    changes.note(entry.inode); // its lease covers this name
   }
 
   /** Nobody may answer from what is cached of the inode, although it is as it was. */

@@ -18,6 +18,7 @@ import io.regionfs.proto.Dropped;
 import io.regionfs.proto.EndLapsedWrites;
 import io.regionfs.proto.EndSessions;
 import io.regionfs.proto.ExpireNode;
+import io.regionfs.proto.FileRights;
 import io.regionfs.proto.Found;
 import io.regionfs.proto.JoinReply;
 import io.regionfs.proto.LockMark;
@@ -107,6 +108,10 @@ public final class Namespace {
     if (command.getClockStep() != 0) {
       nodes.clockStepped(command.getClockStep());
     }
+    if (command.getOpensCount() > 0) {
+      command.getOpensList().forEach(sessions::openIfPossible);
+      mutations.end();
+    }
     boolean repeatable = command.getClientId() != 0;
     if (repeatable) {
       Reply answer = replyCache.repeated(command.getClientId(), command.getSequence());
@@ -134,6 +139,9 @@ public final class Namespace {
       reply = run(command, () -> inodes.nextId(command.getNewInode()), now);
     } catch (RefusedException refusal) {
       reply = FixedReplies.of(refusal);
+    }
+    if (reply.getErrno() == 0 && command.getOperation().hasCloses()) {
+      reply = sessions.closeAfter(reply, command.getOperation().getCloses(), now);
     }
     mutations.end();
     if (command.getOperation().hasForwarded() && reply.getErrno() == 0) {
@@ -377,6 +385,13 @@ public final class Namespace {
     }
   }
 
+  /** Only for the leader: the cookies of a delegation's holder may never be committed. */
+  public Reply withNewNames(Query query, Reply reply) {
+    return query.hasNamesAfter()
+        ? reply.toBuilder().setNewNames(queries.newNames(query)).build()
+        : reply;
+  }
+
   /**
    * Finds files that nobody writes any more, but whose size and times only their home knows.
    *
@@ -404,6 +419,10 @@ public final class Namespace {
   public boolean isSettled(long id) {
     Inode inode = inodes.find(id);
     return inode != null && !inode.isAtHome();
+  }
+
+  public boolean isDirectory(long id) {
+    return inodes.find(id) instanceof Directory;
   }
 
   public boolean hasName(long id) {
@@ -439,9 +458,14 @@ public final class Namespace {
   }
 
   /** Whether this node has the file open for writing, and no other one. */
-  public boolean isOnlyWriter(long id, int node) {
+  boolean isOnlyWriter(long id, int node) {
     Inode inode = inodes.find(id);
-    return inode != null && inode.opens != null && inode.opens.isOnlyWriter(node);
+    return inode != null && inode.opens != null && inode.opens.onlyWriter() == node;
+  }
+
+  /** What a lease on a file allows the node; null if it may have none. */
+  public @Nullable FileRights rightsOf(long file, int node) {
+    return sessions.rightsOf(inodes.get(file), node);
   }
 
   /**

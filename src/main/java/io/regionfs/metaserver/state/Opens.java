@@ -81,8 +81,12 @@ final class Opens {
     return nodes.entrySet().stream().filter(Map.Entry::getValue).map(Map.Entry::getKey).toList();
   }
 
-  boolean isOnlyWriter(int node) {
-    return writes(node) && (nodes.size() == 1 || writers().size() == 1);
+  /** 0 unless exactly one node writes. */
+  int onlyWriter() {
+    if (writers != 1) {
+      return 0;
+    }
+    return nodes.size() == 1 ? nodes.firstKey() : writers().get(0);
   }
 
   boolean writes(int node) {

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.NameFilters;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AttributesList;
 import io.regionfs.proto.FileType;
@@ -8,6 +9,7 @@ import io.regionfs.proto.InodeList;
 import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.LookupQuery;
 import io.regionfs.proto.NameList;
+import io.regionfs.proto.NewNames;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
@@ -15,6 +17,7 @@ import java.util.Objects;
 
 /** Answers queries from the state, without changing it. */
 final class Queries {
+  private static final int MOST_NEW_NAMES = 256;
   private static final int MOST_ATTRIBUTES = 1_000;
 
   private final Inodes inodes;
@@ -94,6 +97,24 @@ final class Queries {
                 .setLast(last)
                 .setNextCookie(directory.nextCookie()))
         .build();
+  }
+
+  /** See {@link NameFilters}. */
+  NewNames.Builder newNames(Query query) {
+    NewNames.Builder names = NewNames.newBuilder();
+    if (inodes.find(query.getAttributesOf()) instanceof Directory directory
+        && directory.count() < NameFilters.MOST_NAMES / 2) {
+      names.setComplete(
+          directory.visitAfter(
+              query.getNamesAfter(),
+              entry -> {
+                names
+                    .addHashes(NameFilters.hash(entry.name().toByteArray()))
+                    .setCookie(entry.cookie());
+                return names.getHashesCount() < MOST_NEW_NAMES;
+              }));
+    }
+    return names;
   }
 
   private Reply linkTarget(long id) {

@@ -6,6 +6,7 @@ import io.regionfs.proto.AttributesList;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.CloseFiles;
 import io.regionfs.proto.FileLock;
+import io.regionfs.proto.FileRights;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.LockRight;
 import io.regionfs.proto.Open;
@@ -22,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Carries out opens and closes, and keeps the write sessions of files.
@@ -68,6 +70,51 @@ final class Sessions {
     Reply reply = FixedReplies.attributes(inode);
     begin(inode, open.getNode(), open.getWrite());
     return reply;
+  }
+
+  /** Makes an open on behalf of a node, unless the node or the file is gone. */
+  void openIfPossible(Open open) {
+    Inode inode = inodes.find(open.getInode());
+    if (inode != null
+        && nodes.isLiving(open.getNode())
+        && !inodes.delegations().isDelegated(inode.id)) {
+      begin(inode, open.getNode(), false);
+    }
+  }
+
+  /**
+   * Applies the closes that a command carries, if all are still right, and says so in its reply.
+   */
+  Reply closeAfter(Reply reply, CloseFiles files, Stamp now) {
+    for (Close close : files.getClosesList()) {
+      Inode inode = inodes.find(close.getInode());
+      if (inodes.delegations().isDelegated(close.getInode())
+          || (inode != null && inode.mtime() != Messages.nanos(close.getMtimeBefore()))) {
+        return reply;
+      }
+    }
+    return reply.toBuilder().setClosed(close(files, now).getRemovals()).build();
+  }
+
+  /** What a lease on the file allows the node; null if it may have none. */
+  @Nullable FileRights rightsOf(Inode file, int node) {
+    Opens opens = file.opens;
+    boolean othersWrite = file.isAtHome() && (opens == null || opens.onlyWriter() != node);
+    if (othersWrite && inodes.exports().find(file.id) != null) {
+      return null; // it can end with its home, without a recall before
+    }
+    FileRights.Logged logged = FileRights.Logged.LOGGED_NOTHING;
+    if (opens != null && opens.isOpenBy(node)) {
+      logged =
+          opens.writes(node)
+              ? FileRights.Logged.LOGGED_WRITE_SESSION
+              : FileRights.Logged.LOGGED_OPEN;
+    }
+    return FileRights.newBuilder()
+        .setOthersWrite(othersWrite)
+        .setLogged(logged)
+        .setMayCloseLate(!inodes.quotas().coverAny(file) && !Seals.isPending(file))
+        .build();
   }
 
   /** Opens those files for reading whose attributes here are current. */

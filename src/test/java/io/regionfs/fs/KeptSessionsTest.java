@@ -22,13 +22,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Programs open one file again and again, in a directory of the service. */
-class IdleSessionsTest {
+class KeptSessionsTest {
   private final SimulatedCluster cluster = new SimulatedCluster(SEED);
   private final NodeHost home = cluster.add(64 << 20, "dirsync");
   private final NodeHost writer = cluster.add(64 << 20, "dirsync");
   private final InodeId file = files(home).make("file", "");
 
-  IdleSessionsTest() throws IOException {}
+  KeptSessionsTest() throws IOException {}
 
   @AfterEach
   void end() throws IOException {

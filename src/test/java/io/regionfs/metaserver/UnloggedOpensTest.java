@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
 
 /** Files that may be open under a lease, with silent nodes and commands in flight. */
 @SuppressWarnings("MustBeClosedChecker") // the transport closes its servers
-class RemovalFencesTest extends ServiceFixture<ElectedLog> {
+class UnloggedOpensTest extends ServiceFixture<ElectedLog> {
   private static final long BEYOND_CACHE_LEASE_MILLIS = 3000;
 
   private final Reader reader = new Reader();
@@ -47,7 +47,7 @@ class RemovalFencesTest extends ServiceFixture<ElectedLog> {
   private long directory;
   private long file;
 
-  RemovalFencesTest() {
+  UnloggedOpensTest() {
     super(ElectedLog::new, new LocalTransport());
   }
 
@@ -242,6 +242,8 @@ class RemovalFencesTest extends ServiceFixture<ElectedLog> {
     done(removed);
     assertThat(exists(file)).isTrue();
     reader.silent = false;
+    done(command(unlink("g")));
+    assertThat(exists(second)).isTrue();
     await(() -> renew(reader).getCountedOpensList().contains(second));
   }
 

@@ -1,8 +1,10 @@
 package io.regionfs.meta;
 
 import io.regionfs.model.Attributes;
-import io.regionfs.model.FileType;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.proto.FileRights;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.RenewReply;
 import io.regionfs.proto.Reply;
@@ -16,10 +18,12 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files that this node has opened under a lease, without a call. The service recalls the lease
- * before it removes such a file. The answer to the recall lists the file, and the service then
- * opens it on behalf of this node. Every later answer lists it again, because an answer or a leader
- * can be lost.
+ * What this node holds of files: a {@link Holding} for each lease, and the opens for reading that
+ * it has made under leases, which are not in the log.
+ *
+ * <p>A recall ends the lease, and its answer <i>claims</i> the file if it is open. Every later
+ * answer claims it again, so a new leader learns all opens by recalling everything. The leader logs
+ * a claimed open before it removes the file.
  *
  * <p>A delegation serves as a lease, too. The node then opens the file by a command of its own
  * before it removes the file or returns the directory.
@@ -27,11 +31,15 @@ import org.jspecify.annotations.Nullable;
  * <p>An open enters the table first and then checks the lease. Whoever ends the lease does that
  * first and then reads the table. So one of them sees the other. Safe for use by many threads.
  */
-final class LeasedOpens {
+final class Holdings {
   /** Further files are opened by a call. So the answer to a recall of everything fits a reply. */
   private static final int MOST = 50_000;
 
+  /** A recall may overtake the answer that brings the lease. */
+  private static final int ASKS = 2;
+
   private final NodeCache cache;
+  private final CachedQueries queries;
 
   /** For each file: whether an answer has listed it. */
   private final ConcurrentHashMap<InodeId, Boolean> files = new ConcurrentHashMap<>();
@@ -44,7 +52,8 @@ final class LeasedOpens {
   /** Files of an earlier process that this one has yet to open again. They count as open. */
   private volatile Set<InodeId> inherited = Set.of();
 
-  LeasedOpens(NodeCache cache) {
+  Holdings(NodeCache cache, CachedQueries queries) {
+    this.queries = queries;
     this.cache = cache;
   }
 
@@ -60,20 +69,49 @@ final class LeasedOpens {
     }
   }
 
+  /** See {@link Metadata#holding}. */
+  @Nullable Holding of(InodeId file, DelegatedDirectories delegated) {
+    Holding held = granted(file);
+    Holding told = null;
+    for (int i = 0; i < ASKS && held == null && mayAsk(file, delegated); i++) {
+      try {
+        told = queries.ask(file, false);
+      } catch (FsException e) {
+        if (e.errno() != Errno.ENOENT) {
+          throw e;
+        }
+        return null;
+      }
+      held = granted(file);
+    }
+    return held != null ? held : told;
+  }
+
+  private boolean mayAsk(InodeId file, DelegatedDirectories delegated) {
+    return cache.isUsable() && cache.term() == allowedTerm && !delegated.holds(file);
+  }
+
   /** See {@link Metadata#openUnderLease}. */
   @Nullable Attributes open(InodeId file, DelegatedDirectories delegated) {
     if (files.size() >= MOST) {
       return null;
     }
+    Attributes opened = tryOpen(file, delegated);
+    if (opened == null && granted(file) == null && mayAsk(file, delegated)) {
+      Holding unused = queries.ask(file, true);
+      opened = tryOpen(file, delegated);
+    }
+    return opened;
+  }
+
+  private @Nullable Attributes tryOpen(InodeId file, DelegatedDirectories delegated) {
     files.put(file, false);
     boolean opened = false;
     try {
-      Attributes known = granted(file);
-      known = known != null ? known : delegated(file, delegated);
-      // A file without a name ends with its last close, which recalls nothing.
-      opened =
-          known != null && known.type() == FileType.FILE && known.links() > 0 && !known.atHome();
-      return opened ? known : null;
+      Holding held = granted(file);
+      held = held != null ? held : delegated(file, delegated);
+      opened = held != null && held.allowsOpen();
+      return held != null && opened ? held.file() : null;
     } finally {
       if (!opened && close(file)) {
         listener.accept(List.of(file));
@@ -81,15 +119,17 @@ final class LeasedOpens {
     }
   }
 
-  private @Nullable Attributes granted(InodeId file) {
+  private @Nullable Holding granted(InodeId file) {
     long term = cache.term();
-    Attributes known = term == allowedTerm ? cache.find(file, CachedInode::attributes) : null;
+    Holding known = term == allowedTerm ? cache.find(file, CachedInode::asked) : null;
     return cache.term() == term ? known : null;
   }
 
-  private static @Nullable Attributes delegated(InodeId file, DelegatedDirectories delegated) {
+  private static @Nullable Holding delegated(InodeId file, DelegatedDirectories delegated) {
     Reply own = delegated.answer(Query.newBuilder().setAttributesOf(file.value()));
-    return own == null || own.getErrno() != 0 ? null : Messages.attributes(own.getAttributes());
+    return own == null || own.getErrno() != 0 || own.getAttributes().getAtHome()
+        ? null
+        : Holding.of(Messages.attributes(own.getAttributes()), FileRights.getDefaultInstance());
   }
 
   /** See {@link Metadata#closeUnderLease}. */

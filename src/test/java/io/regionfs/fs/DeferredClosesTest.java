@@ -6,14 +6,11 @@ import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.meta.PartialLeases;
 import io.regionfs.meta.QuotaLimits;
-import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.proto.Query;
 import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
@@ -25,7 +22,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** A node makes one file after the other in a directory of the service. */
-class WrittenClosesTest {
+class DeferredClosesTest {
   private final SimulatedCluster cluster = new SimulatedCluster(SEED);
   private final List<Network.Call> queries =
       cluster.network.record(
@@ -33,7 +30,7 @@ class WrittenClosesTest {
   private final NodeHost maker = add("dirsync");
   private final NodeHost other = add("dirsync");
 
-  WrittenClosesTest() throws IOException {
+  DeferredClosesTest() throws IOException {
     files(maker).make("earlier", "");
     files(maker).unlink("earlier");
   }
@@ -92,27 +89,6 @@ class WrittenClosesTest {
     files(maker).make("first", "text");
     files(other).unlink("first");
     assertThat(files(other).content(files(other).make("second", "room"))).isEqualTo("room");
-  }
-
-  /** Nodes of older releases ask for it. */
-  @Test
-  void thePartialLeaseOfADirectoryOutlastsNamesButNotRights() {
-    long key = PartialLeases.key(InodeId.ROOT.value());
-    List<Network.Call> recalls =
-        cluster.network.record(call -> call.request().getRecall().getInodesList().contains(key));
-    Query.Builder query =
-        Query.newBuilder().setAttributesOf(InodeId.ROOT.value()).setPartialLease(true);
-    assertThat(maker.metadata().delegationService().ask(query).getGrant().getInodesList())
-        .containsExactly(key);
-
-    files(other).make("a", "");
-    other.files().rename(InodeId.ROOT, Name.of("a"), InodeId.ROOT, Name.of("b"), 0);
-    files(other).unlink("b");
-    assertThat(recalls).isEmpty();
-    other
-        .files()
-        .setAttributes(InodeId.ROOT, new AttributeChange(0701, null, null, null, null, null));
-    assertThat(recalls).hasSize(1);
   }
 
   @Test

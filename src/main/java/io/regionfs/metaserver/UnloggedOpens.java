@@ -1,0 +1,203 @@
+package io.regionfs.metaserver;
+
+import io.regionfs.metaserver.state.EndangeredFiles;
+import io.regionfs.metaserver.state.Namespace;
+import io.regionfs.metaserver.state.Nodes;
+import io.regionfs.metaserver.state.Replica;
+import io.regionfs.proto.Acquired;
+import io.regionfs.proto.Command;
+import io.regionfs.proto.Open;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+
+/**
+ * The files that nodes have open under leases, for one term. Such an open enters the log only if a
+ * command may remove or delegate the file. After any other recall, the node stays a holder.
+ *
+ * <p>Invariant: if a node has a file open and the log has no open for it, then the node has a grant
+ * on the file or owes the answer to a recall of it. A command with {@link EndangeredFiles} takes
+ * these steps:
+ *
+ * <ol>
+ *   <li>It raises a fence. Until the command is applied, its files get no grants. A fence stands
+ *       for names, not for inodes, so it also covers a file that gets such a name meanwhile.
+ *   <li>The grants on the files are recalled. An answer lists the files that are open, and these
+ *       opens go into the log with the next command. If nobody else has a grant, nothing is sent
+ *       and nothing waits.
+ *   <li>A node whose cache lease has expired without an answer is assumed to have the files open.
+ *   <li>The command is proposed, behind these opens.
+ * </ol>
+ *
+ * <p>An existing file gets a fenced name only by a rename or a link. These commands have taken the
+ * same steps for the file, and their fence stands until the other one covers it.
+ *
+ * <p>A logged open may be one too many, because the node has closed the file meanwhile or never had
+ * it open. So the reply to a renewal names it, and the node closes what it does not use. That reply
+ * can be lost. But a needless open holds memory only if the file has no name, and these files are
+ * named in every reply.
+ */
+final class UnloggedOpens {
+  private static final CompletableFuture<Void> NOW = CompletableFuture.completedFuture(null);
+
+  /** An acquisition is refused for this long if a silent node may have one of the files open. */
+  private static final int SILENT_PAUSE_MILLIS = 1000;
+
+  /** Of each kind, in the reply to one renewal. They fit into a message. */
+  private static final int MOST_AT_ONCE = 1000;
+
+  private final Term term;
+  private final Replica replica;
+  private final RecallTracker recalls;
+  private final Proposals proposals;
+  private final Set<Fence> standing = new LinkedHashSet<>();
+
+  /** By node: the opens that were applied and that no reply has named yet. */
+  private final Map<Integer, Deque<Long>> untold = new HashMap<>();
+
+  private static final class Fence {
+    final Request request;
+    final Operation operation;
+
+    Fence(Request request, Operation operation) {
+      this.request = request;
+      this.operation = operation;
+    }
+  }
+
+  UnloggedOpens(Term term, Replica replica, RecallTracker recalls, Proposals proposals) {
+    this.term = term;
+    this.replica = replica;
+    this.recalls = recalls;
+    this.proposals = proposals;
+  }
+
+  /** The answer to a recall has listed these files as open. Called before it counts as answered. */
+  void onClaimed(int node, List<Long> files) {
+    Set<Long> fenced = files.isEmpty() ? Set.of() : replica.read(names -> fenced(names, node));
+    for (long file : files) {
+      if (replica.<Boolean>read(names -> names.inodes().delegations().isDelegated(file))) {
+        continue; // its holder logs its own opens when it returns the file
+      }
+      boolean safe = !fenced.contains(file) && replica.<Boolean>read(names -> names.hasName(file));
+      if (!safe || !recalls.keepAsHolder(node, file)) {
+        proposals.openFirst(node, file);
+      }
+    }
+  }
+
+  /**
+   * Proposes a command when all opens of its files are in the log. Fails as the proposal does.
+   *
+   * @param proposal completes when the command has been applied or refused
+   */
+  CompletableFuture<Reply> guard(
+      Request request, Operation operation, Supplier<CompletableFuture<Reply>> proposal) {
+    if (!EndangeredFiles.mayExist(operation)) {
+      return proposal.get();
+    }
+    Fence fence = new Fence(request, operation);
+    standing.add(fence);
+    return Term.attempt(() -> recall(fence))
+        .thenCompose(files -> propose(fence, files, proposal))
+        .whenComplete((reply, failure) -> standing.remove(fence));
+  }
+
+  /** Completes with the command's files when nobody has a usable lease on them. */
+  private CompletableFuture<List<Long>> recall(Fence fence) {
+    Request request = fence.request;
+    List<Long> files = replica.read(namespace -> EndangeredFiles.of(namespace, fence.operation));
+    PendingChange hold =
+        recalls.recallAhead(
+            files, request.getNode(), request.getForgottenList()::contains, term.now());
+    return (hold == null ? NOW : hold.done()).thenApply(over -> files);
+  }
+
+  private CompletableFuture<Reply> propose(
+      Fence fence, List<Long> files, Supplier<CompletableFuture<Reply>> proposal) {
+    for (Map.Entry<Integer, List<Long>> silent : recalls.unanswered(files).entrySet()) {
+      if (!opensUnderLeases(silent.getKey())) {
+        continue;
+      }
+      if (fence.operation.hasAcquireInodes()) {
+        Acquired.Builder none = Acquired.newBuilder().setPauseMillis(SILENT_PAUSE_MILLIS);
+        return CompletableFuture.completedFuture(Reply.newBuilder().setAcquired(none).build());
+      }
+      silent.getValue().forEach(file -> proposals.openFirst(silent.getKey(), file));
+    }
+    return proposal.get();
+  }
+
+  /** The inodes on which a node may not get a lease now. */
+  Set<Long> fenced(Namespace namespace, int node) {
+    if (standing.isEmpty()) {
+      return Set.of();
+    }
+    Set<Long> inodes = new HashSet<>();
+    for (Fence fence : standing) {
+      inodes.addAll(EndangeredFiles.of(namespace, fence.operation));
+      if (fence.request.getNode() == node) {
+        // It gets no recall of these, even if it has stopped waiting for its command.
+        inodes.addAll(fence.request.getForgottenList());
+      }
+    }
+    return inodes;
+  }
+
+  /** Whether the node can have files open of which the service does not know. */
+  private boolean opensUnderLeases(int node) {
+    return replica.read(
+        namespace -> {
+          Nodes.Member member = namespace.nodes().find(node);
+          return member != null && member.isLiving() && member.identity().getOpensUnderLeases();
+        });
+  }
+
+  /** Called when a command was applied. */
+  void applied(Command command, Reply reply) {
+    Operation operation = command.getOperation();
+    command.getOpensList().forEach(this::onLogged);
+    if (operation.hasOpen() && command.getClientId() == 0 && reply.getErrno() == 0) {
+      onLogged(operation.getOpen());
+    } else if (operation.hasExpireNode()) {
+      untold.remove(operation.getExpireNode().getNode());
+    }
+  }
+
+  private void onLogged(Open open) {
+    untold.computeIfAbsent(open.getNode(), node -> new ArrayDeque<>()).add(open.getInode());
+  }
+
+  /** The opens that the reply to a node's renewal names. */
+  List<Long> toConfirm(int node) {
+    List<Long> files = new ArrayList<>();
+    Deque<Long> waiting = untold.get(node);
+    while (waiting != null && !waiting.isEmpty() && files.size() < MOST_AT_ONCE) {
+      long file = waiting.remove();
+      if (!replica.<Boolean>read(names -> names.isGone(file))) {
+        files.add(file);
+      }
+    }
+    if (!opensUnderLeases(node)) {
+      return List.of();
+    }
+    List<Long> nameless = replica.read(names -> EndangeredFiles.namelessOpenBy(names, node));
+    // From a random place, so that files in use cannot hide the others for ever.
+    int first = nameless.isEmpty() ? 0 : term.random().nextInt(nameless.size());
+    for (int i = 0; i < Math.min(nameless.size(), MOST_AT_ONCE); i++) {
+      files.add(nameless.get((first + i) % nameless.size()));
+    }
+    return files;
+  }
+}
