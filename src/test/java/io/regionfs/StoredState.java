@@ -30,7 +30,14 @@ public enum StoredState {
    *   snapshot  a file with the snapshot that this version made of the same state
    * </pre>
    */
-  RELEASE_0_3_0("/release-0.3.0/state.tar.gz");
+  RELEASE_0_3_0("/release-0.3.0/state.tar.gz"),
+
+  /**
+   * Of the metadata service of commit 5199e8e5, laid out as the last one, after 31 commands of two
+   * hosts. Inode 2 has two locks and a waiter, node 2 has the lock right of inode 3, inode 4 is
+   * removed but open, and inode 6 is delegated to node 1 and locked in its journal.
+   */
+  RELEASE_0_4_0("/release-0.4.0/state.tar.gz");
 
   private final String resource;
 

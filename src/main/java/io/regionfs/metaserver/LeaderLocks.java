@@ -12,7 +12,6 @@ import io.regionfs.proto.FileLock;
 import io.regionfs.proto.LockAnswer;
 import io.regionfs.proto.LockClaim;
 import io.regionfs.proto.LockMark;
-import io.regionfs.proto.LockMarkList;
 import io.regionfs.proto.LockReply;
 import io.regionfs.proto.LockReport;
 import io.regionfs.proto.LockReports;
@@ -32,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Grants the locks of flock(2) and fcntl(2), in memory and for one term. Nodes report all that they
- * hold and ask for in a file. The log has only {@link LockMarks}.
+ * hold and ask for in a file. The log has only marks ({@link MarkCommands}).
  *
  * <ul>
  *   <li>Only a node with a mark on the file gets a lock.
@@ -66,7 +65,7 @@ final class LeaderLocks {
   private final Term term;
   private final Replica replica;
   private final Proposals proposals;
-  private final DelegationRecalls delegations;
+  private final MarkCommands marks;
   private final Admission admission;
   private final LockClaims claims;
   private final LockAnswers answers;
@@ -93,7 +92,7 @@ final class LeaderLocks {
     this.term = term;
     this.replica = replica;
     this.proposals = proposals;
-    this.delegations = delegations;
+    this.marks = new MarkCommands(term, replica, proposals, delegations);
     this.admission = admission;
     this.lastPlace = term.number() << PLACE_BITS;
     this.idleAlarm = new Alarm(term, this::endIdleMarks);
@@ -103,7 +102,7 @@ final class LeaderLocks {
     this.answers = new LockAnswers(term, proposals, claims, this::mayBeAlone);
     this.logged = new LoggedLocks(term, replica, this, claims);
     this.waits = new LockWaits(logged::awaitedBy);
-    allMarks().forEach(claims::require);
+    marks.all().forEach(claims::require);
     unusedAlarm.setWithin(LockProtocol.UNUSED);
   }
 
@@ -187,7 +186,7 @@ final class LeaderLocks {
 
   /** A report with a higher number claims the node's mark. */
   long outdatedUpTo(long file, int node) {
-    return Math.max(markOf(file, node), forgotten.getOrDefault(node, 0L));
+    return Math.max(marks.number(file, node), forgotten.getOrDefault(node, 0L));
   }
 
   /** Null if a later report may have been forgotten. */
@@ -255,7 +254,7 @@ final class LeaderLocks {
   CompletableFuture<Reply> conflicting(FileLock lock, Reply inLog) {
     if (inLog.getErrno() != 0
         || inLog.getLock().hasConflicting()
-        || marksOf(lock.getInode()).isEmpty()) {
+        || marks.of(lock.getInode()).isEmpty()) {
       return CompletableFuture.completedFuture(inLog);
     }
     Ask ask = add(queue(lock.getInode()), lock, Kind.TEST, null);
@@ -277,7 +276,7 @@ final class LeaderLocks {
     }
     queue.logged = logged.locksIn(queue);
     queue.complete = true;
-    for (LockMark mark : marksOf(queue.file)) {
+    for (LockMark mark : marks.of(queue.file)) {
       if (!isClaimed(queue.holders.get(mark.getNode()), mark.getNumber())) {
         queue.complete = false;
         queue.restored |= open.get(0).queued;
@@ -285,7 +284,7 @@ final class LeaderLocks {
       }
     }
     for (Ask ask : open) {
-      if (ask.holder != null && markOf(queue.file, ask.holder.node) <= ask.holder.unmarked) {
+      if (ask.holder != null && marks.number(queue.file, ask.holder.node) <= ask.holder.unmarked) {
         mark(queue, ask.holder);
       } else if (queue.complete) {
         ask.outcome = decide(ask);
@@ -378,23 +377,11 @@ final class LeaderLocks {
     return queue.holders.size() == 1
         && !holder.asks.isEmpty()
         && queue.asks.stream().allMatch(ask -> ask.holder == holder && ask.isGranted())
-        && marksOf(queue.file).size() == 1
+        && marks.of(queue.file).size() == 1
         && logged.locksIn(queue).isEmpty();
   }
 
   // ---- marks
-
-  private List<LockMark> allMarks() {
-    return replica.read(names -> names.inodes().lockMarks().all().toList());
-  }
-
-  private List<LockMark> marksOf(long file) {
-    return replica.read(names -> names.inodes().lockMarks().of(file));
-  }
-
-  private long markOf(long file, int node) {
-    return replica.read(names -> names.inodes().lockMarks().number(file, node));
-  }
 
   private static boolean isClaimed(@Nullable Holder holder, long mark) {
     return holder != null && !holder.alone && holder.number >= mark;
@@ -402,7 +389,7 @@ final class LeaderLocks {
 
   boolean isUnclaimed(long file, int node) {
     LockQueue queue = queues.get(file);
-    long mark = markOf(file, node);
+    long mark = marks.number(file, node);
     return mark != 0 && !isClaimed(queue == null ? null : queue.holders.get(node), mark);
   }
 
@@ -420,28 +407,9 @@ final class LeaderLocks {
     }
     holder.marking = true;
     var unused =
-        CompletableFuture.completedFuture(newMark(queue, holder))
-            .thenComposeAsync(this::propose, term)
-            .whenComplete(
-                (reply, failure) ->
-                    onMarked(queue, holder, failure == null ? reply : refusal(failure)));
-  }
-
-  private CompletableFuture<Reply> propose(LockMark mark) {
-    return proposals
-        .propose(Operation.newBuilder().setAddLockMark(mark).build())
-        .thenCompose(
-            reply ->
-                reply.getDelegatedCount() == 0
-                    ? CompletableFuture.completedFuture(reply)
-                    : delegations.afterReturn(
-                        mark.getNode(), reply.getDelegatedList(), () -> propose(mark)));
-  }
-
-  private static @Nullable Reply refusal(Throwable failure) {
-    return Proposals.cause(failure) instanceof LogFullException full
-        ? FixedReplies.refusal(Errno.ENOSPC, "no change is taken: " + full.getMessage())
-        : null;
+        marks
+            .add(newMark(queue, holder))
+            .whenComplete((reply, failure) -> onMarked(queue, holder, reply));
   }
 
   /**
@@ -471,7 +439,7 @@ final class LeaderLocks {
           forget(queue, holder);
         }
       }
-      allMarks().stream().filter(mark -> mark.getNode() == node).forEach(claims::require);
+      marks.all().stream().filter(mark -> mark.getNode() == node).forEach(claims::require);
       term.execute(() -> List.copyOf(queues.values()).forEach(this::settle));
     }
     if (operation.hasAddLockMark() || operation.hasDelegated() || operation.hasAddNode()) {
@@ -494,7 +462,7 @@ final class LeaderLocks {
         if (holder.marking || term.now() - holder.reportedAt < IDLE.toNanos()) {
           continue;
         }
-        long mark = markOf(queue.file, holder.node);
+        long mark = marks.number(queue.file, holder.node);
         if (holder.alone ? mark == 0 : holder.isIdle() && (mark == 0 || mark > holder.number)) {
           forget(queue, holder);
         } else if (holder.isIdle()) {
@@ -511,18 +479,12 @@ final class LeaderLocks {
     if (!queues.isEmpty()) {
       idleAlarm.setWithin(IDLE);
     }
-    for (int i = 0; i < idle.size(); i += LockClaims.MOST_FILES) {
-      List<LockMark> some = idle.subList(i, Math.min(idle.size(), i + LockClaims.MOST_FILES));
-      proposals.proposeUnanswered(
-          Operation.newBuilder()
-              .setEndLockMarks(LockMarkList.newBuilder().addAllMarks(some))
-              .build());
-    }
+    marks.end(idle);
   }
 
   private void claimUnused() {
     Map<Integer, List<Long>> unclaimed = new TreeMap<>();
-    for (LockMark mark : allMarks()) {
+    for (LockMark mark : marks.all()) {
       unusedAlarm.setWithin(LockProtocol.UNUSED);
       if (isUnclaimed(mark.getInode(), mark.getNode())) {
         unclaimed.computeIfAbsent(mark.getNode(), node -> new ArrayList<>()).add(mark.getInode());
@@ -540,7 +502,7 @@ final class LeaderLocks {
       for (Holder holder : queue.holders.values()) {
         assert isMember(holder.node, holder.membership) : "locks outlive node " + holder.node;
         assert holder.asks.values().stream().noneMatch(Ask::isGranted)
-                || markOf(queue.file, holder.node) > holder.unmarked
+                || marks.number(queue.file, holder.node) > holder.unmarked
                 || replica.<Boolean>read(names -> names.isGone(queue.file))
             : "the next leader would not ask node " + holder.node + " about inode " + queue.file;
       }

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * for the node's kernel, and is needed until the node's membership has ended.
  */
 final class LockClaims {
-  static final int MOST_FILES = 1_000;
+  private static final int MOST_FILES = 1_000;
   private static final Duration ATTEMPT = Duration.ofMillis(500);
   private static final Duration PAUSE = Duration.ofMillis(50);
 

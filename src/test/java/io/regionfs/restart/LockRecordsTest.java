@@ -9,6 +9,24 @@ import org.junit.jupiter.api.Test;
 
 class LockRecordsTest {
   @Test
+  void theNextProcessLearnsOfLossesAndPlaces() {
+    LockRecords.Owner owner = new LockRecords.Owner(new InodeId(5), 1, false);
+    LockRanges.Range range = new LockRanges.Range(0, 9, true);
+    LockRecords.Wait wait = new LockRecords.Wait(owner, range, 3L << 40);
+    try (RecordTable table = RecordTable.inMemory()) {
+      LockRecords records = new LockRecords(table);
+      records.taken(new LockRecords.Lock(7, owner, range, 100, false));
+      records.lost(owner);
+      var unused = records.waiting(wait);
+
+      LockRecords next = new LockRecords(table);
+      assertThat(next.inherited())
+          .containsExactly(new LockRecords.Lock(7, owner, range, 100, true));
+      assertThat(next.inheritedWaits()).containsExactly(wait);
+    }
+  }
+
+  @Test
   void theRecordsAreTheHeldRangesAfterEachChange() {
     Random random = new Random(37);
     LockRecords.Owner owner = new LockRecords.Owner(new InodeId(5), 1, false);

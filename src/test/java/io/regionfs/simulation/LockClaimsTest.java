@@ -3,14 +3,21 @@ package io.regionfs.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -178,6 +185,60 @@ class LockClaimsTest extends LockCases {
 
     cluster.pass(Duration.ofSeconds(23));
     assertThat(isMarked()).isFalse();
+  }
+
+  @Test
+  void aFullDiskRefusesOnlyTheFirstLockOfAHost() {
+    OpenFile marked = locked(a, file);
+    OpenFile other = open(b.node(), file);
+    cluster.consensus.setRoom(Consensus.Room.NONE);
+
+    assertThatThrownBy(() -> other.lock(exclusive(1), true)).hasMessageContaining("ENOSPC");
+    assertThat(other.conflicting(exclusive(1))).isNotNull();
+    marked.flush(1);
+    marked.lock(exclusive(2), false);
+  }
+
+  /** Programs take turns while leaders change, and messages are late or lost. */
+  @Test
+  void noTwoHostsEverHoldTheLock() {
+    cluster.network.delayOneIn(10);
+    cluster.network.loseOneIn(100);
+    Map<Long, NodeHost> inside = new HashMap<>();
+    List<Runnable> programs = new ArrayList<>();
+    for (long owner = 0; owner < 6; owner++) {
+      NodeHost host = cluster.nodes.get((int) owner % 3);
+      LockRequest lock = exclusive(owner);
+      OpenFile open = open(host.node(), file);
+      programs.add(
+          () -> IntStream.range(0, 40).forEach(turn -> takeTurn(host, open, lock, inside)));
+    }
+    cluster.inParallel(programs);
+
+    cluster.eventually(() -> assertThat(isMarked()).isFalse());
+  }
+
+  private void takeTurn(
+      NodeHost host, OpenFile open, LockRequest lock, Map<Long, NodeHost> inside) {
+    cluster.pass(
+        Duration.ofNanos(
+            cluster.scheduler.someNanos(Duration.ofMillis(1), Duration.ofSeconds(20))));
+    if (cluster.scheduler.oneIn(12)) {
+      cluster.consensus.elect();
+    }
+    boolean waits = !cluster.scheduler.oneIn(3);
+    try {
+      open.lock(lock, waits);
+    } catch (FsException e) {
+      assertThat(!waits && e.errno() == Errno.EAGAIN).as(e.getMessage()).isTrue();
+      return;
+    }
+    inside.put(lock.owner(), host);
+    assertThat(inside).hasSize(1);
+    cluster.pass(
+        Duration.ofNanos(cluster.scheduler.someNanos(Duration.ofMillis(1), Duration.ofSeconds(2))));
+    inside.remove(lock.owner());
+    open.flush(lock.owner());
   }
 
   @Test

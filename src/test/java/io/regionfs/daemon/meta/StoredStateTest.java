@@ -43,6 +43,7 @@ class StoredStateTest {
   private static final long FINGERPRINT_OF_SNAPSHOT = 0x2e18316811ea3a4L;
 
   private static final long FINGERPRINT_OF_0_3_0 = 0x20bf0906ea6fcaf2L;
+  private static final long FINGERPRINT_OF_0_4_0 = 0xe18e87e7a52ab0deL;
 
   private static final long EXPORTED = 35;
   private static final long UNLINKED = 36;
@@ -92,14 +93,35 @@ class StoredStateTest {
 
   @Test
   void theLogAndTheSnapshotOfTheThirdReleaseGiveWhatTheyGave() throws Exception {
-    Path stored = Files.createDirectory(directory.resolve("0.3.0"));
-    StoredState.RELEASE_0_3_0.unpack(stored);
+    openBoth(
+        StoredState.RELEASE_0_3_0,
+        state -> assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_3_0));
+  }
+
+  @Test
+  void theFourthReleaseKeepsItsLocksRightsAndDelegations() throws Exception {
+    openBoth(
+        StoredState.RELEASE_0_4_0,
+        state -> {
+          assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_4_0);
+          assertThat(state.locks().of(2)).hasSize(3);
+          assertThat(state.inodes().lockRights().holder(3)).isEqualTo(2);
+          assertThat(state.isGone(4)).isFalse();
+          assertThat(state.inodes().delegations().holder(6)).isEqualTo(1);
+          assertThat(state.locks().of(6)).hasSize(1);
+        });
+  }
+
+  /** Looks at the state of the snapshot, and at that of the log. */
+  private void openBoth(StoredState release, Consumer<Namespace> look) throws Exception {
+    Path stored = Files.createDirectory(directory.resolve("release"));
+    release.unpack(stored);
     Replica restored = new Replica();
     try (InputStream snapshot = Files.newInputStream(stored.resolve("snapshot"))) {
       restored.restore(snapshot);
     }
-    assertThat(restored.<Long>read(Namespace::fingerprint)).isEqualTo(FINGERPRINT_OF_0_3_0);
-    open("0.3.0/log", state -> assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_3_0));
+    look.accept(restored.read(state -> state));
+    open("release/log", look);
   }
 
   private interface LogUser {

@@ -21,6 +21,8 @@ import io.regionfs.proto.Found;
 import io.regionfs.proto.LayoutRecord;
 import io.regionfs.proto.Link;
 import io.regionfs.proto.LockKind;
+import io.regionfs.proto.LockMark;
+import io.regionfs.proto.LockMarkList;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.OpenSession;
 import io.regionfs.proto.Operation;
@@ -367,7 +369,24 @@ final class RandomCommands {
                         .setPid(node)
                         .setRequest(request)
                         .build());
+    // Of other inodes: a logged lock of a marked file needs a leader's verdict.
+    Arbitrary<LockMark> mark =
+        lock.map(
+            one ->
+                LockMark.newBuilder()
+                    .setInode(one.getInode() + 4)
+                    .setNode(one.getNode())
+                    .setNumber(one.getRequest())
+                    .build());
     return Arbitraries.frequencyOf(
+        Tuple.of(3, mark.map(one -> Operation.newBuilder().setAddLockMark(one).build())),
+        Tuple.of(
+            1,
+            mark.map(
+                one ->
+                    Operation.newBuilder()
+                        .setEndLockMarks(LockMarkList.newBuilder().addMarks(one))
+                        .build())),
         Tuple.of(8, lock.map(one -> Operation.newBuilder().setLock(one).build())),
         Tuple.of(2, lock.map(one -> Operation.newBuilder().setCancelLock(one).build())),
         Tuple.of(
