@@ -210,10 +210,11 @@ class LockClaimsTest extends LockCases {
       NodeHost host = cluster.nodes.get((int) owner % 3);
       LockRequest lock = exclusive(owner);
       OpenFile open = open(host.node(), file);
-      programs.add(
-          () -> IntStream.range(0, 40).forEach(turn -> takeTurn(host, open, lock, inside)));
+      programs.add(() -> IntStream.range(0, 2).forEach(turn -> takeTurn(host, open, lock, inside)));
     }
-    cluster.inParallel(programs);
+    for (int round = 0; round < 30; round++) {
+      cluster.inParallel(programs);
+    }
 
     cluster.eventually(() -> assertThat(isMarked()).isFalse());
   }
@@ -222,7 +223,7 @@ class LockClaimsTest extends LockCases {
       NodeHost host, OpenFile open, LockRequest lock, Map<Long, NodeHost> inside) {
     cluster.pass(
         Duration.ofNanos(
-            cluster.scheduler.someNanos(Duration.ofMillis(1), Duration.ofSeconds(20))));
+            cluster.scheduler.someNanos(Duration.ofMillis(1), Duration.ofSeconds(12))));
     if (cluster.scheduler.oneIn(12)) {
       cluster.consensus.elect();
     }
