@@ -80,7 +80,7 @@ class SharedDirectoriesTest extends DelegationScript {
       files.remove(key);
     }
 
-    /** Makes a file as a mount does, under partial leases, and sometimes changes it meanwhile. */
+    /** Makes a file as a mount does, and sometimes changes it meanwhile. */
     private InodeId write(InodeId directory, String file) {
       Metadata own = nodes.get(0).metadata();
 

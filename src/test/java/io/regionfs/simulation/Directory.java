@@ -92,7 +92,7 @@ final class Directory {
               "create " + name + " as " + number,
               unless(absent.negate(), state -> set(state, place, number)),
               Map.of(Errno.EEXIST, seen(absent.negate())),
-              () -> system.makeFile(inode, name, 0644, new Caller(number, 0, 0)));
+              () -> make(system, name, new Caller(number, 0, 0)));
       case 2 ->
           change(
               node,
@@ -111,6 +111,14 @@ final class Directory {
       default ->
           lookUp(node, place)
               .ifPresent(file -> setValue(node, historyOf(file), nameOf(file), file.inode()));
+    }
+  }
+
+  private void make(FileSystem system, Name name, Caller caller) {
+    if (scheduler.oneIn(2)) {
+      system.create(inode, name, 0644, Program.O_RDWR, caller).file().close();
+    } else {
+      system.makeFile(inode, name, 0644, caller);
     }
   }
 
@@ -198,6 +206,12 @@ final class Directory {
         LongUnaryOperator.identity(),
         Map.of(Errno.ENOENT, seen(state -> get(state, place) == 0)),
         () -> {
+          if (scheduler.oneIn(2)) { // as the kernel does
+            var unused = node.calls().attributes(inode);
+            if (node.files().wasAbsent(inode, NAMES.get(place))) {
+              throw new FsException(Errno.ENOENT, "no such name");
+            }
+          }
           Attributes file = node.calls().lookup(inode, NAMES.get(place));
           found.add(file);
           return new Result("" + file.uid(), seen(state -> get(state, place) == file.uid()));

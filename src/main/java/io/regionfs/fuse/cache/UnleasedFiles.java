@@ -35,7 +35,7 @@ final class UnleasedFiles implements AutoCloseable {
 
   private static final long LONGEST_NANOS = Duration.ofSeconds(1).toNanos();
 
-  /** The service gives no lease for this long after a recall. */
+  /** How often the lease is asked for. */
   private static final long ASKING_NANOS = Duration.ofMillis(250).toNanos();
 
   /** How long the answer to a recall waits for the kernel to drop pages. */
