@@ -446,11 +446,6 @@ public final class Namespace {
     return inode == null ? Layout.NONE : inode.layout();
   }
 
-  public boolean countsForQuota(long id) {
-    Inode inode = inodes.find(id);
-    return inode != null && inodes.quotas().coverAny(inode);
-  }
-
   /** Whether this node is the primary of a part of the file. */
   public boolean hasBytesAt(long id, int node) {
     Inode inode = inodes.find(id);

@@ -36,7 +36,10 @@ class NamespacePropertiesTest {
 
   /** What a client can see of one inode. */
   private record View(
-      Attributes attributes, List<DirectoryEntry> names, Map<ByteString, Reply> xattrs) {}
+      Attributes attributes,
+      List<DirectoryEntry> names,
+      Map<ByteString, Reply> xattrs,
+      int onlyWriter) {}
 
   private static Reply ask(Namespace namespace, Query.Builder query) {
     return namespace.query(query.build());
@@ -56,7 +59,11 @@ class NamespacePropertiesTest {
           XattrQuery xattr = XattrQuery.newBuilder().setInode(inode).setName(name).build();
           xattrs.put(name, ask(namespace, Query.newBuilder().setXattr(xattr)));
         }
-        views.put(inode, new View(attributes.getAttributes(), names, xattrs));
+        Opens opens = namespace.inodes().get(inode).opens;
+        views.put(
+            inode,
+            new View(
+                attributes.getAttributes(), names, xattrs, opens == null ? 0 : opens.onlyWriter()));
       }
     }
     return views;
