@@ -492,6 +492,8 @@ for count in sorted(int(name.split(".")[1]) for name in os.listdir(out) if name.
     hosts(count)
 if there("up.done"):
     up()
+if there("large"):
+    figures.update(loaded("large"))
 if there("sizes"):
     for name, measured in loaded("sizes").items():
         figures[f"sizes_{name}"] = {"ratio": measured.pop("ratio"), "at_least": 0.8, **measured}
@@ -535,7 +537,7 @@ for name, row in figures.items():
     if "at_most" in row:
         met = "met" if first <= row["at_most"] else "MISSED"
     texts = (f"{k} {v:.2f}" if isinstance(v, float) else f"{k} {v}" for k, v in row.items())
-    print(f"{name:24s}{met:7s}" + "  ".join(texts))
+    print(f"{name:23s} {met:7s}" + "  ".join(texts))
 if target:
     figures = {name: with_spreads(row) for name, row in figures.items()}
     with open(path("run")) as file:

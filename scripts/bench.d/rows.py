@@ -175,6 +175,7 @@ SECTIONS = (
         "sizes_open_files": "open files and keep them open",
         "sizes_mappings": "map these files"},
         "Ratios are the speed of the last tenth of the operations to that of the first."),
+    Section("large", "Much data", note="Ratios are the cost for each byte or file at the large size to that at the small one."),
     Section("hosts", "Many hosts"),
     Section("up", "A cluster in one command", {
         "up_8_hosts": "`up` on 8 hosts that share the processors, time vs. one `mount`",

@@ -71,6 +71,8 @@ record NodeAdministration(
     metrics.observe(parts.mount());
     metrics.observe(parts.restarts().records());
     metrics.observe(parts.lent(), parts.traffic());
+    metrics.observeDataCalls(
+        () -> parts.home().callCounts().values().stream().mapToLong(Long::longValue).sum());
     metrics.observe(session.metadata(), peers);
 
     NodeActivity own =

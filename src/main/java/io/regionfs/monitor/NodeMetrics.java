@@ -22,6 +22,7 @@ import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentStatus;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import org.jspecify.annotations.Nullable;
@@ -157,6 +158,14 @@ public final class NodeMetrics {
                         .sum(latencies.seconds())
                         .build()));
     return histogram.build();
+  }
+
+  public void observeDataCalls(LongSupplier count) {
+    counter(
+        "data.calls",
+        "Calls about files that this host stores",
+        registry,
+        unused -> count.getAsLong());
   }
 
   public void observe(LentMemory lent, RemoteTraffic remote) {
