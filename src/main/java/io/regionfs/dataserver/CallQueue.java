@@ -5,10 +5,10 @@ import io.regionfs.threads.Workers;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Calls of one kind, and the few threads that answer them. Safe for use by many threads. */
+/** Calls of one kind, and the threads that answer them. Safe for use by many threads. */
 final class CallQueue {
-  private static final int THREADS = 4;
-  private static final int MOST_WAITING = 4096;
+  private static final int LEAST_THREADS = 4;
+  private static final int MOST_UNANSWERED = 4096;
 
   private final Workers workers;
   private final CompletableFuture<Void> drained = new CompletableFuture<>();
@@ -19,14 +19,15 @@ final class CallQueue {
   private volatile boolean closed;
 
   CallQueue(Environment environment, String name) {
-    this.workers = new Workers(environment, name, THREADS);
+    this.workers =
+        new Workers(environment, name, Math.max(LEAST_THREADS, environment.processors() / 2));
   }
 
   /** Returns false if too many calls wait, or after {@link #close}. */
   boolean offer(Runnable answer) {
     boolean taken = false;
     try {
-      if (accepted.incrementAndGet() <= THREADS + MOST_WAITING && !closed) {
+      if (accepted.incrementAndGet() <= MOST_UNANSWERED && !closed) {
         workers.execute(() -> run(answer));
         taken = true;
       }

@@ -32,7 +32,7 @@ public record FuseOptions(
     boolean squashRoot,
     List<String> mountOptions) {
   private static final Path FUSE_CONF = Path.of("/etc/fuse.conf");
-  private static final int DEFAULT_MAX_THREADS = 64;
+  private static final int LEAST_MAX_THREADS = 64;
   private static final int ROOT = 0;
 
   public FuseOptions {
@@ -43,7 +43,7 @@ public record FuseOptions(
   }
 
   /**
-   * The default: 64 threads that do not poll, an empty directory, and access for all users if root
+   * The default: threads that do not poll, an empty directory, and access for all users if root
    * mounts.
    */
   public static FuseOptions defaults() {
@@ -52,7 +52,14 @@ public record FuseOptions(
 
   static FuseOptions defaultsOf(int uid) {
     return new FuseOptions(
-        DEFAULT_MAX_THREADS, uid == ROOT, false, Transport.THREADS, true, true, false, List.of());
+        Math.max(LEAST_MAX_THREADS, Runtime.getRuntime().availableProcessors()),
+        uid == ROOT,
+        false,
+        Transport.THREADS,
+        true,
+        true,
+        false,
+        List.of());
   }
 
   /** Whether this process may mount for other users. */

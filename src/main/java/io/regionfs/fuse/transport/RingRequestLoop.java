@@ -21,6 +21,8 @@ import java.util.function.IntFunction;
  */
 public final class RingRequestLoop implements RequestLoop {
   private static final Path POSSIBLE = Path.of("/sys/devices/system/cpu/possible");
+  private static final int THREADS_OF_ALL_QUEUES = 1024;
+  private static final int LEAST_THREADS_OF_QUEUE = 8;
   private static final int READY_SECONDS = 10;
   private static final int SWEEP_SECONDS = 5;
   private static final Duration PAGES = Duration.ofSeconds(2);
@@ -59,8 +61,15 @@ public final class RingRequestLoop implements RequestLoop {
           new RingRequestSources(
               fuse, cpu, channel.stopDescriptor(), buffers, affinity, () -> ask(mountPoint));
       queues.add(sources);
-      pools.add(new WorkerPool(sources, handler, clock, 1, maxThreads, "fuse-cpu" + cpu));
+      pools.add(
+          new WorkerPool(
+              sources, handler, clock, 1, threadsOfQueue(cpus, maxThreads), "fuse-cpu" + cpu));
     }
+  }
+
+  /** A queue never gives a thread or its buffer back, so many queues get fewer each. */
+  static int threadsOfQueue(int queues, int maxThreads) {
+    return Math.min(maxThreads, Math.max(LEAST_THREADS_OF_QUEUE, THREADS_OF_ALL_QUEUES / queues));
   }
 
   private static void ask(Path mountPoint) {
