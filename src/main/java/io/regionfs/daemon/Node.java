@@ -230,7 +230,13 @@ public final class Node implements ServingProcess {
             entry,
             next);
     new NodeAdministration(options, parts, replicas, core.impatient())
-        .open(dispatcher, registry, () -> trouble(transports.fabric()));
+        .open(
+            dispatcher,
+            registry,
+            () ->
+                joined(
+                    trouble(transports.fabric()),
+                    fileSystem.trouble(file -> lent.findOrNull(file) != null)));
     lifetimes.add("entry", () -> running.remove(entry));
     running.add(entry);
     LOG.info(

@@ -377,6 +377,26 @@ public final class ClusterRegions implements Regions {
   }
 
   @Override
+  public boolean fitsOnlyWithOtherHosts(long bytes) {
+    return fitsOnlyWithOthers(self, bytes);
+  }
+
+  boolean fitsOnlyWithOthers(NodeId host, long bytes) {
+    if (bytes <= 0) {
+      return false;
+    }
+    long lacking =
+        bytes - (host.equals(self) ? local.freeBytes() : metadata.node(host).freeBytes());
+    return lacking > 0
+        && lacking <= Placer.among(metadata.recentNodes()).except(List.of(host)).freeBytes();
+  }
+
+  @Override
+  public boolean makeRoomHere(long bytes) {
+    return new Displacement(this, self).free(bytes);
+  }
+
+  @Override
   public boolean isSoonOutgrown() {
     return local.freeBytes() < ORDINARY_FILE_BYTES
         && (metadata.evictions().isActive()

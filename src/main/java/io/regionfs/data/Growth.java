@@ -101,6 +101,20 @@ final class Growth {
     throw Retry.orInterrupt(remedy.failure(), full.failure());
   }
 
+  /** As {@link Region#prepareToFill}, for the range of this object, which is the whole file. */
+  void spreadAhead(Layout known) {
+    Layout layout = known;
+    while (!layout.isStriped() && ++changes <= MOST_CHANGES) {
+      int last = layout.parts().size() - 1;
+      NodeId host = layout.part(last).primary();
+      long held = regions.at(host).stat(inode, host).allocatedBytes();
+      if (!regions.fitsOnlyWithOthers(host, length - layout.lastStart() - held)) {
+        return;
+      }
+      layout = spread(layout, last);
+    }
+  }
+
   private boolean figuresMayPrecede(@Nullable Long nanos) {
     return nanos != null && environment.nanos() - nanos < FIGURES_NANOS;
   }

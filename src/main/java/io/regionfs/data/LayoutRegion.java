@@ -121,6 +121,21 @@ public final class LayoutRegion implements Region {
     }
   }
 
+  @Override
+  public void prepareToFill() {
+    RegionStat file = stat();
+    Layout layout = view.layout;
+    NodeId lastHost = layout.part(layout.parts().size() - 1).primary();
+    if (regions.fitsOnlyWithOthers(lastHost, file.size() - file.allocatedBytes())
+        && growing.tryLock()) {
+      try {
+        SizeChange.tryTo(() -> new Growth(inode, regions, 0, file.size()).spreadAhead(layout));
+      } finally {
+        growing.unlock();
+      }
+    }
+  }
+
   private View reopen(View failed, Layout layout) {
     reopening.lock();
     try {

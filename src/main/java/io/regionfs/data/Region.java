@@ -248,6 +248,12 @@ public interface Region extends AutoCloseable {
   }
 
   /**
+   * A program fills the file through a mapping, in any order. If its host lacks the memory, the
+   * file moves or spills over now, while little has to be copied. Does nothing if that fails.
+   */
+  default void prepareToFill() {}
+
+  /**
    * Whether the region was direct at the last operation. Programs at the home may then change bytes
    * through mappings without any change in {@link #stat}. Always false if the home is this host.
    */

@@ -192,6 +192,21 @@ public interface Regions extends AutoCloseable {
     return true;
   }
 
+  /** Whether this host lacks so many bytes, while the cluster has them. */
+  default boolean fitsOnlyWithOtherHosts(long bytes) {
+    return false;
+  }
+
+  /** Moves files away from this host until so many bytes are free. Returns whether they are. */
+  default boolean makeRoomHere(long bytes) {
+    return false;
+  }
+
+  /** The bytes of this host's largest regions that the kernel does not use, the largest first. */
+  default List<Map.Entry<InodeId, Long>> largestMovable(int most) {
+    return List.of();
+  }
+
   /** The memory that this host offers and that no file uses. */
   default long freeBytes() {
     return Long.MAX_VALUE;

@@ -450,6 +450,10 @@ final class OpenInode {
     return privileges;
   }
 
+  FileRoom room() {
+    return region.room();
+  }
+
   AccessTime accessTime() {
     return accessTime;
   }

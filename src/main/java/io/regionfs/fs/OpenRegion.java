@@ -53,6 +53,7 @@ final class OpenRegion {
   private final Regions regions;
   private final PassthroughPolicy policy;
   private final ConfirmedLayout confirmed;
+  private final FileRoom room;
 
   /** Signalled when the region has been attached. */
   private final Condition attached;
@@ -114,6 +115,7 @@ final class OpenRegion {
     this.metadata = metadata;
     this.regions = regions;
     this.policy = policy;
+    this.room = new FileRoom(id, regions, policy);
     this.attached = attached;
     this.confirmed = new ConfirmedLayout(environment, metadata, id);
   }
@@ -408,6 +410,7 @@ final class OpenRegion {
                     && !(write
                         && metadata.evictions().isEvictable(id)) // the kernel would not evict
                     && !(writeOnly && regions.isSoonOutgrown())
+                    && !outgrowsHome()
                     && policy.reserveDescriptor()
                 ? backingFile()
                 : null;
@@ -438,19 +441,35 @@ final class OpenRegion {
         : policy.allows(layout.home(), write, regions.hasRoomToGrow());
   }
 
+  /** Also for a reader: in a tmpfs, reading a hole through a mapping gives it memory. */
+  private boolean outgrowsHome() {
+    Region written =
+        sealed == null && !layout.hasSeveralParts() && layout.wanted() == 1 ? regionToPass() : null;
+    return written != null && room.outgrowsHome(written.stat());
+  }
+
   private @Nullable BackingFile backingFile() {
+    Region written = regionToPass();
+    return written == null ? null : written.passThrough();
+  }
+
+  private @Nullable Region regionToPass() {
     makeIfFirst();
     if (region == null && !untouched) {
       attachExisting();
     }
-    Region region = this.region;
-    return region == null ? null : region.passThrough();
+    return region;
+  }
+
+  /** Needs no lock. */
+  FileRoom room() {
+    return room;
   }
 
   /** A request has failed with ENOSPC. A file that is passed through could not move elsewhere. */
   void refusedMemory() {
     if (passed != null) {
-      policy.full();
+      room.onRefused();
     }
   }
 
@@ -474,13 +493,11 @@ final class OpenRegion {
     BackingFile ended = passed;
     passed = null;
     passingDecided = false;
-    if (ended == null) {
-      return null;
+    if (ended != null && ended.takeFullMemoryMark()) {
+      room.onRefused();
     }
-    if (ended.takeFullMemoryMark()) {
-      policy.full();
-    }
-    return ended.end();
+    room.onLastClose();
+    return ended == null ? null : ended.end();
   }
 
   /**

@@ -1,11 +1,14 @@
 package io.regionfs.fs;
 
 import io.regionfs.model.Attributes;
+import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.threads.Environment;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,6 +41,8 @@ final class PassthroughPolicy {
   private volatile boolean wasFull;
   private volatile long fullAt;
   private volatile long warnedAt;
+  private volatile @Nullable InodeId outgrowing;
+  private volatile @Nullable InodeId outgrown;
 
   PassthroughPolicy(Environment environment, NodeId self, FsOptions options) {
     this.environment = environment;
@@ -70,6 +75,32 @@ final class PassthroughPolicy {
   void full() {
     fullAt = environment.nanos();
     wasFull = true;
+  }
+
+  void warnOfOutgrowing(InodeId file) {
+    if (!file.equals(outgrowing)) {
+      outgrowing = file;
+      LOG.warn("{}", tooLarge(file));
+    }
+  }
+
+  void onOutgrown(InodeId file) {
+    outgrown = file;
+  }
+
+  /** For {@code status}: the file that has lately outgrown this host, if it still exists. */
+  String trouble(Predicate<InodeId> exists) {
+    InodeId file = outgrown;
+    return file != null && environment.nanos() - fullAt < FULL_NANOS && exists.test(file)
+        ? tooLarge(file)
+        : "";
+  }
+
+  private static String tooLarge(InodeId file) {
+    return "file "
+        + file
+        + " got passthrough before it outgrew this host's memory, so filling it gives SIGBUS or"
+        + " ENOSPC: create such files in a directory with the attribute user.regionfs.stripe";
   }
 
   /**

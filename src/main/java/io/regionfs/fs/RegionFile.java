@@ -58,6 +58,9 @@ final class RegionFile implements OpenFile {
     this.flags = flags;
     this.locks = locks;
     this.keepsPages = keepsPages;
+    if (flags.read() && flags.write()) {
+      hold.inode().room().onOpenedToReadAndWrite();
+    }
   }
 
   @Override
@@ -197,6 +200,7 @@ final class RegionFile implements OpenFile {
     }
     try {
       Region region = hold.inode().region();
+      hold.inode().room().beforeWriteBack(region);
       locks.writePages(() -> hold.inode().pages().write(region, offset, source, position, length));
     } catch (FsException e) {
       throw explained(e);
@@ -318,12 +322,29 @@ final class RegionFile implements OpenFile {
     OffsetChecks.checkWrite(offset, length);
     try {
       Region region = hold.inode().region();
-      locks.write(() -> region.allocate(mode, offset, length));
+      allocate(region, mode, offset, length);
     } catch (FsException e) {
       throw explained(e);
     }
     if (mode != FallocateMode.ALLOCATE && mode != FallocateMode.ALLOCATE_KEEP_SIZE) {
       hold.inode().pages().zeroedAtHome(offset, offset + length);
+    }
+  }
+
+  private void allocate(Region region, FallocateMode mode, long offset, long length) {
+    Runnable change = () -> region.allocate(mode, offset, length);
+    try {
+      locks.write(change);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOSPC || !hold.inode().isPassed()) {
+        throw e;
+      }
+      RegionStat file = region.stat();
+      long holes = Math.max(file.size(), offset + length) - file.allocatedBytes();
+      if (!hold.inode().room().tryMakeRoom(Math.min(length, holes))) {
+        throw e;
+      }
+      locks.write(change);
     }
   }
 

@@ -31,6 +31,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -150,10 +151,30 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public Attributes attributes(InodeId inode) {
     try {
-      return directories.orRemoved(inode, () -> attributes.merged(metadata.attributes(inode)));
+      return withRoom(
+          directories.orRemoved(inode, () -> attributes.merged(metadata.attributes(inode))));
     } catch (FsException e) {
       throw inodes.orStale(inode, e);
     }
+  }
+
+  /**
+   * A program sets or asks the size before it maps a file. Of the mapping, the node hears nothing.
+   */
+  private Attributes withRoom(Attributes file) {
+    if (file.atHome() && file.size() > file.allocatedBytes() && file.home().equals(self)) {
+      try (var hold = inodes.pin(file.inode())) {
+        if (hold != null && hold.inode().isPassed()) {
+          hold.inode().room().onPassedSize(file.size(), file.allocatedBytes());
+        }
+      }
+    }
+    return file;
+  }
+
+  /** What {@code status} shows; empty if nothing is wrong. */
+  public String trouble(Predicate<InodeId> exists) {
+    return policy.trouble(exists);
   }
 
   @Override
@@ -179,7 +200,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public Attributes setAttributes(InodeId inode, AttributeChange change, Caller caller) {
     try {
-      return directories.told(attributes.change(inode, change, caller));
+      return withRoom(directories.told(attributes.change(inode, change, caller)));
     } catch (FsException e) {
       return directories.change(inode, change, inodes.orStale(inode, e));
     } finally {

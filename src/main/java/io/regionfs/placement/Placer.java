@@ -37,6 +37,10 @@ public final class Placer {
             .toList());
   }
 
+  public long freeBytes() {
+    return hosts.stream().mapToLong(ClusterNode::freeBytes).sum();
+  }
+
   public Placer except(Collection<NodeId> taken) {
     return new Placer(hosts.stream().filter(node -> !taken.contains(node.id())).toList());
   }

@@ -763,6 +763,17 @@ public final class LentMemory implements Regions {
   }
 
   @Override
+  public List<Map.Entry<InodeId, Long>> largestMovable(int most) {
+    return largest(most).stream()
+        .filter(
+            file -> {
+              LentRegion region = regions.get(file.getKey());
+              return region != null && !region.slot().isDirect();
+            })
+        .toList();
+  }
+
+  @Override
   public boolean hasRoom() {
     return Regions.hasRoom(offeredBytes(), takenBytes());
   }
