@@ -13,6 +13,7 @@ import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.List;
@@ -401,7 +402,9 @@ final class OpenInodes implements AutoCloseable {
     if (removeIfUnused(inode)) {
       return;
     }
-    if (failure instanceof FsException refusal && !refusal.isOutcomeUnknown()) {
+    // A host that has lost an empty file makes it again only when it sees that nobody writes it.
+    if (failure instanceof NotPrimaryException
+        || (failure instanceof FsException refusal && !refusal.isOutcomeUnknown())) {
       closeQueue.settle(inode);
     } else {
       closeQueue.later(() -> closeQueue.settle(inode));
