@@ -21,8 +21,10 @@ from pathlib import Path
 SCRIPTS = Path(__file__).resolve().parent.parent
 MIB, PAGE, STRIPE = 1 << 20, 4096, 256 << 10
 HOSTS = ("1", "2", "3")
-COPIES = {"plain": 1, "striped": 1, "replicated": 2, "sealed": 2, "cached": 1}
+COPIES = {"plain": 1, "striped": 1, "replicated": 2, "sealed": 2, "cached": 2}
 MOST_RATIO = 1.3
+# Nodes ask the service when their metrics are read, so fewer calls than this say nothing.
+OWN_CALLS = 25
 # Renewals depend on the time, not on the work.
 CALLS = re.compile(r'^regionfs_(?:data_calls_total|meta_calls_seconds_count(?!\S*"(?:renew|membership)")\S*) (\S+)', re.M)
 
@@ -105,7 +107,7 @@ def data_steps(hosts: Hosts, origins: Path, kind: str, name: str, mebibytes: int
     if kind == "cached":
         (origins / name).mkdir(parents=True)
         write_sparse(origins / name / "data", size)
-        regionfs("cache", "add", origins / name, directory)
+        regionfs("cache", "add", "--share", origins / name, directory)
     else:
         directory.mkdir()
         if kind == "striped":
@@ -156,7 +158,7 @@ def compare(hosts: Hosts, kind: str, steps: Callable[[str, int], Steps], sizes: 
             "processor_ratio": two.processor_seconds / one.processor_seconds * small / large,
             "small_s": one.seconds, "large_s": two.seconds}
         rows[f"large_{kind}_{name}_calls"] = {
-            "ratio": two.calls / max(1, one.calls) * small / large, "at_most": MOST_RATIO, "small": one.calls, "large": two.calls}
+            "ratio": two.calls / max(OWN_CALLS, one.calls) * small / large, "at_most": MOST_RATIO, "small": one.calls, "large": two.calls}
     return rows
 
 

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Answers one {@link KeyRequest}, under the region's exclusive lock. A range gets a key of its own,
  * unless the region has many ranges, as a striped or sparse file has. Then those of a chunk share a
- * key, which either spans the holes or gathers the ranges (decision 58).
+ * key, which either spans the holes or gathers the ranges (decision 59).
  */
 final class KeyGrant {
   /** With more ranges, a region shares keys. */
