@@ -21,7 +21,7 @@ from pathlib import Path
 SCRIPTS = Path(__file__).resolve().parent.parent
 MIB, PAGE, STRIPE = 1 << 20, 4096, 256 << 10
 HOSTS = ("1", "2", "3")
-COPIES = {"plain": 1, "striped": 1, "replicated": 2, "sealed": 2, "cached": 2}
+COPIES = {"striped": 1, "replicated": 2, "sealed": 2, "cached": 2}
 MOST_RATIO = 1.3
 # Nodes ask the service when their metrics are read, so fewer calls than this say nothing.
 OWN_CALLS = 25
@@ -60,6 +60,15 @@ class Hosts:
     def processor_seconds(self) -> float:
         stats = (Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split() for pid in self.pids)
         return sum(int(stat[11]) + int(stat[12]) for stat in stats) / os.sysconf("SC_CLK_TCK") + time.process_time()
+
+    def await_empty(self) -> None:
+        """Hosts free removed files in the background, and tell the others with their next renewals."""
+        deadline = time.monotonic() + 120
+        while any(self.used_bytes(index) for index in range(len(HOSTS))):
+            if time.monotonic() > deadline:
+                sys.exit("the hosts have not freed the removed files")
+            time.sleep(0.5)
+        time.sleep(2)
 
     def measure(self, step: Callable[[], None]) -> Cost:
         calls, processor, start = self.calls(), self.processor_seconds(), time.monotonic()
@@ -101,6 +110,7 @@ def shuffled(numbers: range) -> list[int]:
 
 def data_steps(hosts: Hosts, origins: Path, kind: str, name: str, mebibytes: int) -> Steps:
     """One file, whose copies have this size in all. The first host makes it, and the last reads it."""
+    hosts.await_empty()
     size = max(1, mebibytes // COPIES[kind]) * MIB
     directory, remote = hosts.mounts[0] / name, hosts.mounts[-1] / name / "data"
     regionfs = partial(cluster, "exec", HOSTS[0], "--", SCRIPTS / "regionfs")
@@ -124,6 +134,27 @@ def data_steps(hosts: Hosts, origins: Path, kind: str, name: str, mebibytes: int
     if kind == "cached":
         regionfs("cache", "remove", directory)
     shutil.rmtree(origins / name if kind == "cached" else directory)
+
+
+def plain_steps(hosts: Hosts, name: str, mebibytes: int) -> Steps:
+    """Half of the data on each of the first two hosts. The last reads both."""
+    hosts.await_empty()
+    size = max(1, mebibytes // 2) * MIB
+    paths = [mount / f"{name}.{number}" for number, mount in enumerate(hosts.mounts[:2])]
+
+    def write_both() -> None:
+        for path in paths:
+            write(path, size)
+
+    def read_both(offsets: Iterable[int], length: int) -> None:
+        for path in paths:
+            read(hosts.mounts[-1] / path.name, offsets, length)
+
+    yield "write", write_both
+    yield "in_order", partial(read_both, range(0, size, MIB), MIB)
+    yield "at_random", partial(read_both, shuffled(range(0, size, STRIPE)), PAGE)
+    for path in paths:
+        path.unlink()
 
 
 def file_steps(hosts: Hosts, name: str, count: int) -> Steps:
@@ -164,7 +195,7 @@ def compare(hosts: Hosts, kind: str, steps: Callable[[str, int], Steps], sizes: 
 
 def main(origins: str, metrics: str, data_sizes: str, file_counts: str) -> None:
     hosts = Hosts(metrics)
-    rows = {}
+    rows = compare(hosts, "plain", partial(plain_steps, hosts), data_sizes)
     for kind in COPIES:
         rows.update(compare(hosts, kind, partial(data_steps, hosts, Path(origins), kind), data_sizes))
     rows.update(compare(hosts, "files", partial(file_steps, hosts), file_counts))
