@@ -1,6 +1,5 @@
 package io.regionfs.rpc.darpc;
 
-import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
 import com.ibm.darpc.DaRPCMessage;
 import com.ibm.darpc.DaRPCProtocol;
@@ -33,12 +32,10 @@ final class ProtobufMessage implements DaRPCMessage {
 
   @Override
   public int write(ByteBuffer buffer) throws IOException {
-    int length = message.getSerializedSize();
-    buffer.putInt(length);
-    CodedOutputStream out = CodedOutputStream.newInstance(buffer);
-    message.writeTo(out);
-    out.flush();
-    int written = LENGTH_BYTES + length;
+    // Protobuf would write to the buffer byte by byte, with several calls for each.
+    byte[] bytes = message.toByteArray();
+    buffer.putInt(bytes.length).put(bytes);
+    int written = LENGTH_BYTES + bytes.length;
     for (; written < SHORTEST_BYTES - TICKET_BYTES; written++) {
       buffer.put((byte) 0);
     }
