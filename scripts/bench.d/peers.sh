@@ -1,4 +1,4 @@
-# What the parts 'peers' and 'programs' of scripts/bench share: two hosts with RegionFS and its peers. Sourced, never run.
+# What the parts 'peers', 'programs' and 'jobs' of scripts/bench share: hosts with RegionFS and its peers. Sourced, never run.
 # shellcheck shell=bash
 : "${here:?}" "${peers?}" # from the part, and from scripts/bench
 
@@ -7,8 +7,13 @@ data=/dev/shm/peers
 declare -A one=([tmpfs]=$data/tmpfs) two=([tmpfs]=$data/tmpfs)
 # The network filesystems that run, RegionFS first.
 shared=(regionfs)
+host_count=2
+service=(--meta-disk 2G) # the peers keep their names on a tmpfs, too
 
 host() { local i=$1; shift; "$here/cluster" exec "$i" -- "$@"; }
+
+# mount_of FILESYSTEM HOST
+mount_of() { if [ "$1" = regionfs ]; then "$here/cluster" mount-dir "$2"; else echo "$data/$1-$2"; fi; }
 
 install_glusterfs() {
   need_packages glusterd:glusterfs-server
@@ -49,7 +54,19 @@ start_glusterfs() {
   host 1 glusterd
   host 1 gluster --mode=script volume create files "$address:$data/brick" force
   host 1 gluster --mode=script volume start files
-  for i in 1 2; do host "$i" mount -t glusterfs "$address:/files" "$data/glusterfs-$i"; done
+  for i in $(seq "$host_count"); do host "$i" mount -t glusterfs "$address:/files" "$data/glusterfs-$i"; done
+}
+
+# A second volume of the running server, whose clients cache no names and attributes, and delay no opens and writes.
+start_glusterfs_uncached() {
+  local i
+  mkdir "$data/uncached-brick"
+  host 1 gluster --mode=script volume create uncached "$address:$data/uncached-brick" force
+  for i in stat-prefetch quick-read open-behind write-behind; do host 1 gluster --mode=script volume set uncached "performance.$i" off; done
+  host 1 gluster --mode=script volume start uncached
+  for i in $(seq "$host_count"); do
+    host "$i" mount -t glusterfs -o attribute-timeout=0,entry-timeout=0 "$address:/uncached" "$data/glusterfs_uncached-$i"
+  done
 }
 
 moosefs_has_room() { [ "$(stat -f -c %a "$data/moosefs-1")" -gt 0 ]; }
@@ -67,11 +84,19 @@ start_moosefs() {
   printf '%s\n' "MASTER_HOST = $address" "HDD_CONF_FILENAME = $state/disks" >>"$state/chunkserver.cfg"
   host 1 mfsmaster -c "$state/master.cfg" start
   host 1 mfschunkserver -c "$state/chunkserver.cfg" start
-  for i in 1 2; do host "$i" mfsmount -H "$address" "$data/moosefs-$i"; done
+  for i in $(seq "$host_count"); do host "$i" mfsmount -H "$address" "$data/moosefs-$i"; done
   # One copy of each file and no trash, as the others have.
   host 1 mfssetgoal 1 "$data/moosefs-1"
   host 1 mfssettrashtime 0 "$data/moosefs-1"
   wait_for 60 moosefs_has_room
+}
+
+# Further mounts of the running servers, which cache no names and attributes.
+start_moosefs_uncached() {
+  local i
+  for i in $(seq "$host_count"); do
+    host "$i" mfsmount -H "$address" -o mfsattrcacheto=0,mfsdirentrycacheto=0,mfsxattrcacheto=0 "$data/moosefs_uncached-$i"
+  done
 }
 
 start_sshfs() {
@@ -91,22 +116,25 @@ PidFile none
 Subsystem sftp /usr/lib/openssh/sftp-server
 END_OF_CONFIG
   host 1 "$(command -v sshd)" -f "$keys/sshd_config"
-  for i in 1 2; do
+  for i in $(seq "$host_count"); do
     host "$i" sshfs -F /dev/null -o "IdentityFile=$keys/user,IdentitiesOnly=yes,BatchMode=yes" \
       -o "StrictHostKeyChecking=no,UserKnownHostsFile=/dev/null,LogLevel=ERROR" "root@$address:$data/sshfs" "$data/sshfs-$i"
   done
 }
 
-# start_filesystems MIB: each host lends so much to RegionFS. Leaves out a peer that does not start.
-# shellcheck disable=SC2034 # the parts use one and two
-start_filesystems() {
-  local peer status
-  say "two hosts with regionfs $peers"
-  "$here/cluster" up 2 --memory "${1}M" --meta-disk 2G # the peers keep their names on a tmpfs, too
+# start_regionfs MIB: each host lends so much.
+start_regionfs() {
+  "$here/cluster" up "$host_count" --memory "${1}M" "${service[@]}"
   address=$("$here/cluster" address 1)
-  one[regionfs]=$("$here/cluster" mount-dir 1) two[regionfs]=$("$here/cluster" mount-dir 2)
+  one[regionfs]=$(mount_of regionfs 1) two[regionfs]=$(mount_of regionfs 2)
+}
+
+# Leaves out a peer that does not start.
+# shellcheck disable=SC2034 # the parts use one and two
+start_peers() {
+  local i peer status
   for peer in $peers; do
-    mkdir "$data/$peer"-{1,2}
+    for i in $(seq "$host_count"); do mkdir "$data/$peer-$i"; done
     # Not as a condition: there a failing command would not end it.
     set +e
     (set -e && "start_$peer") >"$data/$peer.log" 2>&1
@@ -121,4 +149,11 @@ start_filesystems() {
     fi
   done
   [ -z "$peers" ] || [ "${#shared[@]}" -gt 1 ] || fail "there is nothing to compare with"
+}
+
+# start_filesystems MIB
+start_filesystems() {
+  say "$host_count hosts with regionfs $peers"
+  start_regionfs "$1"
+  start_peers
 }

@@ -8,7 +8,9 @@ import json
 import os
 import statistics
 import sys
+from pathlib import Path
 
+import jobs_report
 from rows import WITHOUT_TARGET, WORKLOADS
 
 out, rounds, election, target = sys.argv[1], int(sys.argv[2]), float(sys.argv[3]), sys.argv[4]
@@ -461,6 +463,7 @@ if there("peers/done"):
     peers()
 if there("programs/done"):
     programs()
+figures.update(jobs_report.report(Path(path("jobs"))))
 in_table = set(figures)
 if there("changes"):
     changes = loaded("changes")

@@ -1,0 +1,77 @@
+"""The table and the figures of the part 'jobs', for report.py."""
+
+import json
+from pathlib import Path
+from statistics import geometric_mean, median
+
+from rows import JOB_CLUSTERS
+
+Row = dict[str, float | None]
+UNCACHED = "_uncached"
+# Of the geometric means, by cluster and ratio.
+TARGETS = {("two", "ratio"): 1.1, ("two", "of_uncached"): 1.5, ("eight", "of_uncached"): 1.0, ("two", "new_of_warm"): 1 / 1.5}
+RATIOS = {"ratio": "x defaults", "of_uncached": "x uncached", "new_of_uncached": "new x unc.", "new_of_warm": "new x warm"}
+
+
+def samples(directory: Path, name: str, job: str, figure: str = "s") -> list[float]:
+    """One for each round; none if the job has failed in any."""
+    results = [json.loads(file.read_text())[job] for file in directory.glob(f"{name}.*")]
+    return [] if any("error" in result for result in results) else [result[figure] for result in results]
+
+
+def job_row(job: str, sources: dict[str, Path]) -> Row:
+    """Medians of seconds. A spread is the range of the rounds, divided by their median."""
+    row: Row = {}
+    times: dict[str, float] = {}
+    for name, directory in sources.items():
+        if rounds := samples(directory, name, job):
+            times[name] = median(rounds)
+            row[f"{name}_spread"] = (max(rounds) - min(rounds)) / times[name]
+        row[name] = times.get(name)
+    warm, new = times.pop("regionfs"), times.pop("new")
+    default = min((time for name, time in times.items() if not name.endswith(UNCACHED)), default=None)
+    uncached = min((time for name, time in times.items() if name.endswith(UNCACHED)), default=None)
+    return {
+        "ratio": default and default / warm, "of_uncached": uncached and uncached / warm,
+        "new_of_uncached": uncached and uncached / new, "new_of_warm": warm / new, **row,
+        **{kind: median(samples(sources["regionfs"], "regionfs", job, kind)) for kind in ("calls", "commits")}}
+
+
+def cell(row: Row, column: str) -> str:
+    value, spread = row.get(column), row.get(f"{column}_spread")
+    if value is None:
+        return "failed" if column in row and column not in RATIOS else ""
+    if spread is not None:
+        return f"{value:.2f} ({spread:.0%})"
+    return f"{value:.2f}" if column in RATIOS else f"{value:.0f}"
+
+
+def print_table(cluster: str, rows: dict[str, Row], columns: list[str]) -> None:
+    print(f"{JOB_CLUSTERS[cluster]}: seconds (spread), and speed as a multiple of the best peer's")
+    print(f"{'':11}" + "".join(f"{RATIOS.get(name, 'uncached' if name.endswith(UNCACHED) else name):>12}" for name in columns))
+    for job, row in rows.items():
+        print(f"{job:11}" + "".join(f"{cell(row, column):>12}" for column in columns))
+    for ratio, label in RATIOS.items():
+        if (target := TARGETS.get((cluster, ratio))) and (mean := rows["mean"][ratio]):
+            print(f"mean of '{label}' at least {target:.2f}: {'met' if mean >= target else 'MISSED'}")
+    if cluster == "two" and (ratios := ratios_of(rows, "of_uncached")):
+        print(f"each '{RATIOS['of_uncached']}' at least 1.00: {'met' if min(ratios) >= 1 else 'MISSED'}")
+
+
+def ratios_of(rows: dict[str, Row], ratio: str) -> list[float]:
+    return [value for row in rows.values() if (value := row[ratio])]
+
+
+def report(results: Path) -> dict[str, Row]:
+    figures = {}
+    for cluster in JOB_CLUSTERS:
+        ours, theirs = results / cluster, results / ("two" if cluster == "disk" else cluster)
+        if not (ours / "done").exists():
+            continue
+        peers = (theirs / "done").read_text().split()[1:] if (theirs / "done").exists() else []
+        sources = {"regionfs": ours, "new": ours, **dict.fromkeys(sorted(peers), theirs)}
+        rows = {job: job_row(job, sources) for job in json.loads((ours / "new.1").read_text())}
+        rows["mean"] = {ratio: geometric_mean(values) if (values := ratios_of(rows, ratio)) else None for ratio in RATIOS}
+        print_table(cluster, rows, [*sources, *RATIOS, "calls", "commits"])
+        figures.update({f"jobs_{cluster}_{job}": row for job, row in rows.items()})
+    return figures
