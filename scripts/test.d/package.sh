@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# Part of scripts/test: a round on what users install. Its nodes run on another Java, from an AOT cache, and with C2.
+# Part of scripts/test: a round on what users install. Its nodes run on another Java, from an AOT cache.
 
 # shellcheck disable=SC2154 # top is lib.sh's
 test_package() {
   local reports=$top/target/package-reports unpacked=$top/target/package-under-test tars=("$top"/target/package/*.tar.gz) java selectors
   case ${1:-} in -*) usage_error "unknown argument '$1'" ;; esac
   require_root "hosts are network namespaces"
-  # They share one cluster, so its nodes live long enough for C2.
+  # They share one cluster.
   [ $# -gt 0 ] || set -- CachedReadersIT CoherenceIT CopyFileRangeIT NamesModelIT ProgramsIT
   selected "$@" >/dev/null # ends the script at an unknown name
   mapfile -t selectors < <(selected "$@" PackagedRuntimeIT)

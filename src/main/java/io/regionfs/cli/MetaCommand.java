@@ -223,7 +223,7 @@ final class MetaCommand implements Callable<Integer> {
     }
   }
 
-  private MetaOptions options() {
+  MetaOptions options() {
     try {
       if (listen == null || stateDirectory == null) {
         throw new IllegalArgumentException("--listen and --state-dir are required");

@@ -22,6 +22,7 @@ class LauncherTest {
   private static final String KEY = CACHE + ".key";
   private static final String C1 = "-XX:TieredStopAtLevel=1";
   private static final String C2 = "-XX:TieredStopAtLevel=4";
+  private static final String EARLY = "-XX:CompileThresholdScaling=";
 
   @TempDir private Path top = Path.of("");
 
@@ -54,16 +55,14 @@ class LauncherTest {
     makeJava("lib/runtime", 25);
     write(JAR, "jar");
     write(CACHE, "cache");
-    write(KEY, "profiles 7:3:5:7:2\n");
+    write(KEY, "cluster 7:3:5:7:2\n");
   }
 
   @Test
-  void onlyDaemonsWithProfilesGetC2() throws Exception {
-    assertThat(launch("mount -f")).contains("lib/runtime/bin/java ", CACHE, C2);
-    assertThat(launch("meta --in-background")).contains(CACHE, C2);
-    assertThat(launch("mount /mnt")).contains(CACHE, C1);
-    write(KEY, "classes 7:3:5:7:2\n");
-    assertThat(launch("mount -f")).contains(CACHE, C1);
+  void onlyDaemonsCompileEarly() throws Exception {
+    assertThat(launch("mount -f")).contains("lib/runtime/bin/java ", CACHE, C1, EARLY);
+    assertThat(launch("meta --in-background")).contains(CACHE, C1, EARLY);
+    assertThat(launch("mount /mnt")).contains(CACHE, C1).doesNotContain(EARLY);
   }
 
   @Test
@@ -101,12 +100,14 @@ class LauncherTest {
         .contains("other/bin/java ", C1)
         .doesNotContain(CACHE, "aot*");
     makeJava("other", 11);
-    assertThat(launch("mount -f", home)).contains("lib/runtime/bin/java ", C2);
+    assertThat(launch("mount -f", home)).contains("lib/runtime/bin/java ", CACHE);
   }
 
   @Test
   void theCallersOptionsHavePrecedence() throws Exception {
-    assertThat(launch("mount -f", "REGIONFS_JAVA_OPTS=" + C1)).containsSubsequence(CACHE, C2, C1);
+    assertThat(launch("mount -f", "REGIONFS_JAVA_OPTS=" + C2))
+        .contains(CACHE, C2)
+        .doesNotContain(C1, EARLY);
     for (String given :
         List.of("REGIONFS_JAVA_OPTS=-Xshare:off", "JAVA_TOOL_OPTIONS=-XX:SharedArchiveFile=a")) {
       assertThat(launch("mount -f", given)).contains(C1).doesNotContain(CACHE);

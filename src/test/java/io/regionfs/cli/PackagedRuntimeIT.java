@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
@@ -14,16 +15,16 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
     disabledReason = "scripts/test --package runs it")
 class PackagedRuntimeIT extends CommonCluster {
   @Test
-  void nodesRunOnThePackagesJavaWithC2() throws Exception {
+  void nodesRunOnThePackagesJavaWithItsCache() throws Exception {
     Path tools = Shell.PROGRAM.resolve("lib/runtime/bin").toRealPath();
     assertThat(Path.of("/proc/" + cluster.pid(1), "exe").toRealPath()).hasParent(tools);
     String version = cluster.shell.run(tools.resolve("java"), "--version").succeeded().out();
     assumeThat(Runtime.Version.parse(version.split("\\s", -1)[1]).feature())
         .as("the version of the package's Java")
         .isGreaterThanOrEqualTo(25);
-    assertThat(Path.of("/proc/" + cluster.pid(1), "cmdline"))
-        .content()
-        .contains("-XX:AOTCache=", "-XX:TieredStopAtLevel=4")
-        .doesNotContain("CompileThresholdScaling");
+    assertThat(Path.of("/proc/" + cluster.pid(1), "cmdline")).content().contains("-XX:AOTCache=");
+    try (var keys = Files.newDirectoryStream(Shell.PROGRAM.resolve("lib"), "*.aot.key")) {
+      assertThat(keys.iterator().next()).content().as("what was trained").startsWith("cluster ");
+    }
   }
 }
