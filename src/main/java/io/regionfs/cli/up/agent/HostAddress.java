@@ -68,13 +68,24 @@ public record HostAddress(
     try {
       for (RdmaDevice device : devices.all()) {
         for (RdmaPort port : device.ports()) {
-          if (port.isActive() && devices.serves(device, port.number(), address)) {
-            FabricSelection.examine(device, address);
+          if (port.isActive()
+              && devices.serves(device, port.number(), address)
+              && isUsable(device, address)) {
             return true;
           }
         }
       }
       return false;
+    } catch (IOException e) {
+      return false; // doctor's warnings say why
+    }
+  }
+
+  /** Of two devices on one interface, only one gets its address. */
+  private static boolean isUsable(RdmaDevice device, InetAddress address) {
+    try {
+      FabricSelection.examine(device, address);
+      return true;
     } catch (IOException e) {
       return false; // doctor's warnings say why
     }
