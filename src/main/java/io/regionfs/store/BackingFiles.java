@@ -153,8 +153,13 @@ public final class BackingFiles {
         inode,
         LibC.O_CREAT,
         fd -> {
-          for (long done = 0; done < bytes; ) {
-            done += check("pwrite", inode, C.pwrite(fd, address + done, bytes - done, done));
+          try {
+            for (long done = 0; done < bytes; ) {
+              done += check("pwrite", inode, C.pwrite(fd, address + done, bytes - done, done));
+            }
+          } catch (FsException e) {
+            var unused = C.ftruncate(fd, 0); // nobody counts the pages of a short write
+            throw e;
           }
           return check("ftruncate", inode, C.ftruncate(fd, length));
         });

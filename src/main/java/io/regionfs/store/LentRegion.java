@@ -31,6 +31,9 @@ public final class LentRegion {
   /** The {@link #memoryMark} of a region that holds too little memory for a huge page. */
   static final long NOTHING_HUGE = 0;
 
+  /** A first write up to this size maps nothing. Most small files get no second one. */
+  private static final int UNMAPPED_BYTES = 1 << 20;
+
   private final InodeId inode;
 
   /** Tells this region from others of the same inode, here or at other homes. */
@@ -225,11 +228,34 @@ public final class LentRegion {
   }
 
   public void write(long offset, long length, MemoryBytes.Source source) {
+    if (offset == 0
+        && length <= UNMAPPED_BYTES
+        && source.addressOrZero() != 0
+        && memory.hasNoFile()
+        && lentSlot.withAllowance(() -> tryCreate(source.addressOrZero(), (int) length))) {
+      return;
+    }
     lockToStore(offset, length);
     try {
       store(offset, length, source);
     } finally {
       lock.unlockShared();
+    }
+  }
+
+  /** Stores the first bytes of a new region. Returns false if it is not new any more. */
+  private boolean tryCreate(long address, int length) {
+    lock.exclusiveToWrite();
+    try {
+      if (length == 0 || lentSlot.direct() != null || !memory.hasNoFile()) {
+        return false;
+      }
+      memory.create(address, length);
+      lentSlot.touch();
+      slot.growTo(length);
+      return true;
+    } finally {
+      lock.unlockExclusive();
     }
   }
 

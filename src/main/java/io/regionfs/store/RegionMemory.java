@@ -32,7 +32,7 @@ final class RegionMemory {
   private final MemoryBytes bytes = new MemoryBytes(this);
   private final ConcurrentMap<Integer, MappedChunk> mapped = new ConcurrentHashMap<>();
   private ExtentSet extents = new ExtentSet();
-  private long fileBytes;
+  private volatile long fileBytes;
 
   /** How many bytes of the budget this region uses. */
   private long countedBytes;
@@ -204,6 +204,11 @@ final class RegionMemory {
   private FsException noRoom() {
     return new FsException(
         Errno.ENOSPC, "all " + host.budget().limitBytes() + " bytes of memory are lent");
+  }
+
+  /** Whether it has never held memory. Without the lock, this is only a hint. */
+  boolean hasNoFile() {
+    return loaded && fileBytes == 0;
   }
 
   public ExtentSet extents() {
