@@ -113,7 +113,7 @@ final class Acquisitions {
             .setHolder(journal.epoch())
             .setDirectory(directory)
             .addAllInodes(lacking)
-            .setMostInodes(mostInodes)
+            .setMostInodes(use.isBorrowed(directory) ? lacking.size() + 1 : mostInodes)
             .setMostNames((int) Math.min(MOST_NAMES, (long) changes * NAMES_PER_CHANGE))
             .setReplicatesJournal(journal.replicated.isAvailable())
             .setTakesVital(changes >= DirectoryUse.WORTHWHILE && journal.replicated.isAvailable())

@@ -93,6 +93,10 @@ final class AllowanceLedger {
     private @Nullable HostAllowance stated;
 
     private boolean refused;
+
+    /** Whether the last recall followed a refusal, and so was probably for this node itself. */
+    private boolean ranOut;
+
     private boolean limitsBytes;
 
     /** The quotas of which {@link #limitsBytes} is true; −1: none. */
@@ -167,6 +171,16 @@ final class AllowanceLedger {
     if (account != null) {
       account.giveUp();
       account.aheadFrom = environment.nanos() + RECALLED_NANOS;
+      account.ranOut = account.refused;
+    }
+  }
+
+  /** Files may have been evicted, so accounts that had run out ask ahead again at once. */
+  void onRoomMade() {
+    for (Account account : accounts.values()) {
+      if (account.ranOut) {
+        account.aheadFrom = environment.nanos();
+      }
     }
   }
 

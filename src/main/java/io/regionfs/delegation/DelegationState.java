@@ -179,6 +179,9 @@ final class DelegationState {
     if (acquisitions.onAnswer(answer)) {
       names.add(part);
       names.onFilesAdded(request.getDirectory());
+      if (names.evicts(request.getDirectory())) {
+        journal.ledger.onRoomMade();
+      }
       any = true;
       clock.heard(answer.getTime(), callNanos);
     }
@@ -435,6 +438,9 @@ final class DelegationState {
   Step onRecall(List<Long> inodes, boolean forOthers) {
     returnUnknown(inodes);
     List<Long> held = inodes.stream().filter(names::holds).toList();
+    if (!forOthers) {
+      held.stream().filter(names::evicts).forEach(use::onBorrowed);
+    }
     return held.isEmpty() ? Step.NONE : beginReturn(forOthers ? withTreeWalk(held) : held);
   }
 

@@ -11,6 +11,7 @@ import java.util.Map;
  * <ul>
  *   <li>The node asks at the second change within some seconds. It waits for more changes after a
  *       refusal, and after a delegation that has saved less than it has cost.
+ *   <li>After a recall for an eviction it asks again at the next change.
  *   <li>It keeps a directory while it changes it more often than others look at it.
  * </ul>
  */
@@ -37,6 +38,9 @@ final class DirectoryUse {
 
     /** The changes here since the node has asked; negative if it has not. */
     int applied = -1;
+
+    /** Whether the service has taken the directory only for a moment, after enough changes here. */
+    boolean borrowed;
 
     int credit;
     long lastChange;
@@ -97,6 +101,7 @@ final class DirectoryUse {
     directory.needed = Math.min(MOST_CHANGES, directory.needed);
     directory.missed = 0;
     directory.applied = 0;
+    directory.borrowed = false;
   }
 
   /**
@@ -127,12 +132,28 @@ final class DirectoryUse {
         && now - directory.lastChange < BUSY_NANOS;
   }
 
+  /** The service recalls the directory to evict files. */
+  void onBorrowed(long inode) {
+    Directory directory = directories.get(inode);
+    if (directory != null) {
+      directory.borrowed = directory.applied < 0 || directory.applied >= WORTHWHILE / 2;
+    }
+  }
+
+  /** If so, the next eviction would only take its older files back. */
+  boolean isBorrowed(long inode) {
+    Directory directory = directories.get(inode);
+    return directory != null && directory.borrowed;
+  }
+
   void onReturned(long inode) {
     Directory directory = directories.get(inode);
     if (directory != null) {
-      directory.needed = Math.min(MOST_CHANGES, directory.needed * (directory.applied < 0 ? 1 : 2));
+      int doubled = Math.min(MOST_CHANGES, directory.needed * (directory.applied < 0 ? 1 : 2));
+      directory.needed = directory.borrowed ? LEAST_CHANGES : doubled;
+      directory.missed = directory.borrowed ? WORTHWHILE : 0;
+
       directory.applied = -1;
-      directory.missed = 0;
       directory.credit = 0;
     }
   }

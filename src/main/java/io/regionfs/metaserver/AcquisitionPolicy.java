@@ -30,6 +30,7 @@ final class AcquisitionPolicy {
   /** The longest pause, in first pauses. */
   private static final int MOST_GROWTH = 300;
 
+  private static final Duration EVICTION_PAUSE = Duration.ofMillis(5);
   private static final int MOST_PAUSES = 100_000;
 
   private final Replica replica;
@@ -151,6 +152,11 @@ final class AcquisitionPolicy {
         isShared(directory, request.getHolder().getNode())
             ? Math.max(firstPause, left(directory, clock.getAsLong()))
             : 0);
+  }
+
+  /** The reply while an eviction needs the inodes. */
+  static Reply briefRefusal() {
+    return refusal(EVICTION_PAUSE.toNanos());
   }
 
   /** A node of an older release gets only the directories that it makes. */

@@ -15,6 +15,7 @@ import io.regionfs.proto.EvictingDirectories;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.MakeRoom;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.QuotaAmount;
 import io.regionfs.proto.RecentOpen;
 import io.regionfs.proto.Renew;
 import io.regionfs.proto.Reply;
@@ -270,6 +271,19 @@ final class Evictions {
     return needed
         ? attempts(() -> underQuotas(operation, MOST_CHOICES), false)
         : CompletableFuture.completedFuture(false);
+  }
+
+  /** Lets the allowances of a holder's batch include what eviction keeps free for writers. */
+  Operation withReserves(Operation operation) {
+    if (!needed || !operation.getDelegated().hasAllowances()) {
+      return operation;
+    }
+    Operation.Builder raised = operation.toBuilder();
+    for (var ask : raised.getDelegatedBuilder().getAllowancesBuilder().getAllowancesBuilderList()) {
+      QuotaAmount least = choose(choice -> choice.leastWithReserve(ask.build()));
+      ask.setLeast(least);
+    }
+    return raised.build();
   }
 
   /** As {@link Evictor#needs}. */

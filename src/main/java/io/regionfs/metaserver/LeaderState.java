@@ -353,7 +353,7 @@ final class LeaderState {
   private CompletableFuture<Reply> proposeUnlessReplaced(Request request, Operation operation) {
     Reply refusal = new ReplacedProcesses(replica).refusal(request);
     return refusal == null
-        ? proposals.propose(request, operation)
+        ? proposals.propose(request, evictions.withReserves(operation))
         : answeredOr(request, late -> CompletableFuture.completedFuture(refusal));
   }
 
@@ -401,7 +401,8 @@ final class LeaderState {
             ? List.of()
             : acquisitions.choose(asked, inode -> caches.isCachedByOthers(inode, node));
     if (inodes.isEmpty() || inodes.stream().anyMatch(evictions::needs)) {
-      return CompletableFuture.completedFuture(acquisitions.refusal(asked));
+      return CompletableFuture.completedFuture(
+          inodes.isEmpty() ? acquisitions.refusal(asked) : AcquisitionPolicy.briefRefusal());
     }
     AcquireInodes.Builder chosen = asked.toBuilder().clearInodes().addAllInodes(inodes);
     Operation operation = Operation.newBuilder().setAcquireInodes(chosen).build();

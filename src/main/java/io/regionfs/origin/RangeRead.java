@@ -69,7 +69,9 @@ final class RangeRead implements AutoCloseable {
   /** Returns false if the file does not end at its size, or its sample changes meanwhile. */
   private boolean readWithSample(int file, boolean sampled) throws IOException {
     boolean unused = setDirect(file, true); // FUSE needs no alignment
-if (length == version.size()) { return readWhole(file); }
+    if (length == version.size()) {
+      return readWhole(file);
+    }
     OptionalLong before = sampled ? OptionalLong.empty() : takeSample(file);
     if (!(sampled || before.isPresent()) || read(file, buffer, offset, length) < length) {
       return false;
@@ -78,21 +80,24 @@ if (length == version.size()) { return readWhole(file); }
     return sample.isPresent() && (sampled || sample.equals(before));
   }
 
-/** Takes the sample from the bytes themselves, because each read is a round trip at the origin. */
-private boolean readWhole(int file) throws IOException {
-int end = Math.min(length, SAMPLE_BYTES);
-long tail = buffer + length - end;
-boolean whole = read(file, buffer, 0, length + 1) == length;
-sample = OptionalLong.of(checksum(buffer, tail, end));
-// After whole blocks, the kernel may not have asked for the further byte.
-return whole && (length % BLOCK_BYTES != 0 || endsWith(file, Math.min(end, length - 1)));}
+  /**
+   * Takes the sample from the bytes themselves, because each read is a round trip at the origin.
+   */
+  private boolean readWhole(int file) throws IOException {
+    int end = Math.min(length, SAMPLE_BYTES);
+    long tail = buffer + length - end;
+    boolean whole = read(file, buffer, 0, length + 1) == length;
+    sample = OptionalLong.of(checksum(buffer, tail, end));
+    // After whole blocks, the kernel may not have asked for the further byte.
+    return whole && (length % BLOCK_BYTES != 0 || endsWith(file, Math.min(end, length - 1)));
+  }
 
-/** Whether the file ends at its size, and still with so many of the bytes that were read. */
-private boolean endsWith(int file, int bytes) throws IOException {
-long tail = buffer + length - bytes;
-long before = checksum(tail, bytes);
-return read(file, tail, length - bytes, bytes + 1) == bytes && checksum(tail, bytes) == before;
-}
+  /** Whether the file ends at its size, and still with so many of the bytes that were read. */
+  private boolean endsWith(int file, int bytes) throws IOException {
+    long tail = buffer + length - bytes;
+    long before = checksum(tail, bytes);
+    return read(file, tail, length - bytes, bytes + 1) == bytes && checksum(tail, bytes) == before;
+  }
 
   /** Empty if the file does not end at its size. */
   private OptionalLong takeSample(int file) throws IOException {

@@ -124,6 +124,21 @@ class EvictionTest {
   }
 
   @Test
+  void aWriterUnderAFullQuotaNeedsFewerCommandsThanFiles() {
+    NodeHost writer = cluster.add(16 * MEMORY_BYTES);
+    cluster.addAll(1, 16 * MEMORY_BYTES); // with room for a backup of the journal
+    limit(0, 256L * FILE_BYTES);
+    var unused = writeMany(writer, cache, 320);
+    var commands = cluster.network.record(call -> call.request().hasOperation());
+
+    List<ModelFile> files = writeMany(writer, cache, 128);
+
+    assertThat(commands.size()).isLessThan(files.size());
+    assertThat(files).allMatch(this::exists);
+    cluster.eventually(() -> assertThat(operator.checkQuotas().right()).isTrue());
+  }
+
+  @Test
   void theOldestFilesOfAllHostsMakeRoom() {
     ModelFile outside = write(alpha, InodeId.ROOT);
     ModelFile pinned = write(alpha, cache);

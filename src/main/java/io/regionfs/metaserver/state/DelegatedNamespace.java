@@ -224,6 +224,10 @@ public final class DelegatedNamespace {
                 || Footprint.movedDirectories(inodes, rename).isEmpty()));
   }
 
+  public boolean evicts(long directory) {
+    return evicting.contains(directory);
+  }
+
   /** Whether the command makes or opens for writing what may be evicted. */
   public boolean isEvictable(Operation operation) {
     return !evicting.isEmpty()

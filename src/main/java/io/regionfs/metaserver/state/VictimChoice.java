@@ -6,7 +6,9 @@ import io.regionfs.metaserver.state.Quota.Use;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.EvictReason;
+import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.QuotaAmount;
 import io.regionfs.proto.Victim;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -166,6 +168,30 @@ public final class VictimChoice {
       }
     }
     return Chosen.NOT_NEEDED;
+  }
+
+  /**
+   * What a holder that asks ahead should get at least. The usual small part of a nearly full quota
+   * would cost it a commit for each file, and here more room can be made for others.
+   */
+  public QuotaAmount leastWithReserve(HostAllowance ask) {
+    List<Quota> limiting = quotas.quotas(ask.getQuota(), ask.getUser());
+    Use left = quotas.left(limiting);
+    int holders = Math.max(1, inodes.delegations().busy().size());
+    Use reserve = Use.NONE;
+    for (Quota quota : limiting) {
+      Use own = reserve(quota);
+      reserve =
+          new Use(Math.max(reserve.inodes(), own.inodes()), Math.max(reserve.bytes(), own.bytes()));
+    }
+    Use share = new Use(left.inodes() / holders, left.bytes() / holders).min(reserve.plus(reserve));
+    return QuotaAmount.newBuilder()
+        .setInodes(
+            Math.max(
+                ask.getLeast().getInodes(), Math.min(ask.getMost().getInodes(), share.inodes())))
+        .setBytes(
+            Math.max(ask.getLeast().getBytes(), Math.min(ask.getMost().getBytes(), share.bytes())))
+        .build();
   }
 
   /** The most that a reserve can be. It needs no look at the trees. */
