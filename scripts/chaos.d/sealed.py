@@ -7,6 +7,7 @@ A file's inode number and size decide its bytes. The answer of a call is 'wrong'
 The calls are
   publish NAME   a new file gets the name, after its directory has sealed it
   read NAME      some bytes or all, by pread or through a mapping
+  sample NAME    parts of some pieces of a sparse file that is larger than a host, so that pieces are evicted
   change NAME    tries to open the file for writing
 """
 
@@ -27,6 +28,10 @@ SEALED = "user.regionfs.sealed"
 SIZES = (100_000, 4_300_000)
 # No divisor of a piece, so a piece at another offset differs.
 PERIOD = 4099
+PIECE = 2 << 20
+# Only the start of each marked piece has memory at the home. A cached copy takes memory for all of it.
+SPARSE, SPARSE_PIECES = ".sparse", 160
+MARKED = range(SPARSE_PIECES - 1, 0, -40)
 QUIET_SECONDS = (1.0, 5.0)
 
 kind, top = sys.argv[1:3]
@@ -54,12 +59,22 @@ def content(inode: int, size: int) -> bytes:
     return (period * (size // PERIOD + 1))[:size]
 
 
+def mark(inode: int, piece: int) -> bytes:
+    return struct.pack("<QQ", inode, piece) if piece in MARKED else b""
+
+
 def publish(path: str) -> str:
     new = path + ".new"
     with contextlib.suppress(FileNotFoundError):
         os.unlink(new)
     with open(new, "xb") as file:
-        file.write(content(os.fstat(file.fileno()).st_ino, random.choice(SIZES)))
+        inode = os.fstat(file.fileno()).st_ino
+        if path.endswith(SPARSE):
+            for piece in MARKED:
+                file.seek(piece * PIECE)
+                file.write(mark(inode, piece))
+        else:
+            file.write(content(inode, random.choice(SIZES)))
     for _ in range(100):
         if os.getxattr(new, SEALED) == b"1":
             os.rename(new, path)
@@ -75,6 +90,10 @@ def load(fd: int, offset: int, length: int) -> bytes:
             return os.pread(scratch, os.pwrite(scratch, wanted, 0), 0)
 
 
+def read_or_load(fd: int, offset: int, length: int) -> bytes:
+    return load(fd, offset, length) if random.random() < 0.3 else os.pread(fd, length, offset)
+
+
 def read(path: str) -> str:
     with open(path, "rb", buffering=0) as file:
         stat = os.fstat(file.fileno())
@@ -82,10 +101,22 @@ def read(path: str) -> str:
             return f"wrong size {stat.st_size} of file {stat.st_ino}"
         offset = random.choice((0, random.randrange(stat.st_size)))
         length = random.choice((1, PERIOD, stat.st_size))
-        found = load(file.fileno(), offset, length) if random.random() < 0.3 else os.pread(file.fileno(), length, offset)
+        found = read_or_load(file.fileno(), offset, length)
     # An error after the first bytes makes a call short.
     if not found or not content(stat.st_ino, stat.st_size)[offset:].startswith(found):
         return f"wrong bytes among {len(found)} at {offset} of file {stat.st_ino}"
+    return "right"
+
+
+def sample(path: str) -> str:
+    with open(path, "rb", buffering=0) as file:
+        inode = os.fstat(file.fileno()).st_ino
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        for piece in random.choice(MARKED), random.randrange(SPARSE_PIECES):
+            length = random.choice((PERIOD, PIECE // 4))
+            found = read_or_load(file.fileno(), piece * PIECE, length)
+            if not found or found != mark(inode, piece).ljust(len(found), b"\0"):
+                return f"wrong bytes among {len(found)} of piece {piece} of file {inode}"
     return "right"
 
 
@@ -101,11 +132,16 @@ def main() -> None:
     signal.signal(signal.SIGALRM, lambda *_: None)
     signal.setitimer(signal.ITIMER_REAL, 0.7, 0.7)  # as in worker.py
     due = 0.0
+    if host == 1:
+        call(publish, "1" + SPARSE)
     while not select.select([0], [], [], random.uniform(0.1 * pause, pause))[0]:
         if time.monotonic() > due:
             call(publish, str(host))
             due = time.monotonic() + random.uniform(*QUIET_SECONDS)
-        call(change if random.random() < 0.1 else read, str(random.randint(1, hosts)))
+        if random.random() < 0.4:
+            call(sample, "1" + SPARSE)
+        else:
+            call(change if random.random() < 0.1 else read, str(random.randint(1, hosts)))
     os._exit(0)  # not waiting for files whose home is away
 
 
