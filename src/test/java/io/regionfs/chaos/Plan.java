@@ -66,11 +66,12 @@ final class Plan {
     random = new Random(seed);
     this.hosts = hosts;
     this.replicas = replicas;
-    // First, while every host is the home of files of each place.
-    opening.add(List.of(ofNode(Kind.POWER_OFF, anyHost())));
     if (links > 1) {
       OF_LINKS.forEach(kind -> opening.add(List.of(ofNode(kind, anyHost()))));
     }
+    // Early, while every host is the home of files of each place.
+    opening.add(List.of(ofNode(Kind.POWER_OFF, anyHost())));
+
     List<Kind> ofNodes = shuffled(OF_NODES);
     List<Kind> ofReplicas = shuffled(OF_REPLICAS);
     for (int step = 0; step < Math.max(ofNodes.size(), ofReplicas.size()); step++) {

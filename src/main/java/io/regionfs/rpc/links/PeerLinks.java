@@ -24,8 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Knows which link to a peer works. A check pings the peer in the background. The link changes only
- * if the peer answers over another one and still not over this one, so a busy peer changes nothing.
- * Thread-safe.
+ * if the peer answers over another one and still not over this one. Thread-safe.
  */
 final class PeerLinks implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PeerLinks.class);
@@ -99,12 +98,15 @@ final class PeerLinks implements AutoCloseable {
 
   private void findLink(boolean readOnlyHost) throws InterruptedException {
     int used = link;
-    if (answers(used, readOnlyHost)) {
+    if (answers(used, SILENCE, readOnlyHost)) {
       return;
     }
     for (int other = 0; other < addresses.size(); other++) {
-      if (other != used && answers(other, readOnlyHost)) {
-        if (!answers(used, readOnlyHost)) {
+      if (other != used && answers(other, SILENCE, readOnlyHost)) {
+        // Twice, because an overloaded host answers some pings in time and others not.
+        if (!answers(used, SILENCE.multipliedBy(2), readOnlyHost)
+            && answers(other, SILENCE, readOnlyHost)
+            && !answers(used, SILENCE, readOnlyHost)) {
           LOG.warn(
               "{} does not answer: calls go to {} now",
               SocketName.of(address(used)),
@@ -117,9 +119,10 @@ final class PeerLinks implements AutoCloseable {
     }
   }
 
-  private boolean answers(int over, boolean readOnlyHost) throws InterruptedException {
+  private boolean answers(int over, Duration within, boolean readOnlyHost)
+      throws InterruptedException {
     try {
-      return pinger(over, readOnlyHost).call(PING, SILENCE).getErrno() == 0;
+      return pinger(over, readOnlyHost).call(PING, within).getErrno() == 0;
     } catch (RpcException e) {
       LOG.debug("No answer from {}: {}", address(over), e.getMessage());
       return false;
