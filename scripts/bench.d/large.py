@@ -189,7 +189,8 @@ def compare(hosts: Hosts, kind: str, steps: Callable[[str, int], Steps], sizes: 
             "processor_ratio": two.processor_seconds / one.processor_seconds * small / large,
             "small_s": one.seconds, "large_s": two.seconds}
         rows[f"large_{kind}_{name}_calls"] = {
-            "ratio": two.calls / max(OWN_CALLS, one.calls) * small / large, "at_most": MOST_RATIO, "small": one.calls, "large": two.calls}
+            "ratio": two.calls / max(OWN_CALLS, one.calls) * small / large, "at_most": MOST_RATIO,
+            "small": one.calls, "large": two.calls}
     return rows
 
 
