@@ -85,7 +85,11 @@ final class Acquisitions {
 
   /** This node lacks inodes for a command. Returns the directories in which it should ask. */
   Deque<Long> onMiss(DelegatedNamespace names, Operation operation) {
-    List<Long> directories = parents.changedBy(operation);
+    // A file comes only with its own directory, and is of no use without that of its new name.
+    List<Long> directories =
+        operation.hasLink() && names.knows(operation.getLink().getParent())
+            ? parents.parentOf(operation.getLink().getInode(), operation)
+            : parents.changedBy(operation);
     boolean hasAll = names.knowsAll(directories);
     Deque<Long> due = new ArrayDeque<>();
     for (long directory : directories) {

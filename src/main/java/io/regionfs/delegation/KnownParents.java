@@ -38,6 +38,11 @@ final class KnownParents {
           case OPEN -> operation.getOpen().getWrite() ? operation.getOpen().getInode() : 0;
           default -> 0;
         };
+    return parentOf(inode, operation);
+  }
+
+  /** The directory of a file that an operation changes; if unknown, those of the changed names. */
+  List<Long> parentOf(long inode, Operation operation) {
     long parent = inode != 0 && inodes[place(inode)] == inode ? parents[place(inode)] : 0;
     return parent == 0 ? Footprint.directories(operation) : List.of(parent);
   }

@@ -67,6 +67,7 @@ class AcquisitionPolicyTest {
         AcquireInodes.newBuilder()
             .setHolder(JournalEpoch.newBuilder().setNode(NODE))
             .setDirectory(directory)
+            .addInodes(directory)
             .setMostInodes(9)
             .setMostNames(9)
             .build();

@@ -51,15 +51,12 @@ public final class AcquisitionChoice {
     if (!(inodes.find(request.getDirectory()) instanceof Directory directory)) {
       return List.of();
     }
-    boolean held = isTaken(directory.id);
-    if (!held && !take(directory)) {
+    if (!isTaken(directory.id) && !take(directory)) {
       return List.of();
     }
     request.getInodesList().forEach(this::takeNeeded);
     List<Long> result = withTreesAround(directory);
-    return held && request.getInodesList().stream().noneMatch(result::contains)
-        ? List.of()
-        : result;
+    return request.getInodesList().stream().anyMatch(result::contains) ? result : List.of();
   }
 
   private List<Long> withTreesAround(Directory directory) {
