@@ -30,6 +30,9 @@ final class ReservedTrees {
   /** Keeps batches small. Changes in further trees need a second place. */
   private static final int MOST = 256;
 
+  /** A batch of its own costs about as much as so many transfers to a backup of the journal. */
+  static final int CHANGES_PER_BATCH = 8;
+
   private enum State {
     WANTED,
     RESERVED,
@@ -40,6 +43,9 @@ final class ReservedTrees {
     State state = State.WANTED;
     long lastUse;
 
+    /** The changes before the first batch that lists it. */
+    int unlistedChanges;
+
     /** The last command that relies on the reservation. */
     long lastCommand;
 
@@ -49,7 +55,7 @@ final class ReservedTrees {
 
   private final Map<Long, Tree> trees = new LinkedHashMap<>();
 
-  /** Whether a command waits for the end of a reservation. */
+  /** Whether a command waits for the end of a reservation, or many have lacked one. */
   private boolean awaited;
 
   boolean isEmpty() {
@@ -72,6 +78,7 @@ final class ReservedTrees {
           trees.size() < MOST ? trees.computeIfAbsent(top, key -> new Tree()) : trees.get(top);
       if (tree != null) {
         tree.lastUse = now;
+        awaited |= !tree.listed && ++tree.unlistedChanges >= CHANGES_PER_BATCH;
       }
     }
   }
