@@ -72,6 +72,9 @@ final class CachedInode {
   /** Lookups in this directory since its last listing that a listing would have saved. */
   private volatile int misses;
 
+  /** Whether lookups have caused the listing of a subdirectory, and of a second one: 0 to 2. */
+  private volatile int listedBelow;
+
   record Place(InodeId directory, Name name) {}
 
   /** An extended attribute; null: there is none of that name. */
@@ -247,13 +250,20 @@ final class CachedInode {
 
   /**
    * Whether lookups have cost about as much as a listing does. So a program that visits the files
-   * without listing them, as git does, or after they have all changed, does not pay for each.
+   * without listing them, as git does, or after they have all changed, does not pay for each. Fewer
+   * lookups suffice if the directories beside this one were worth it.
    */
-  boolean isWorthListing() {
+  boolean isWorthListing(@Nullable CachedInode parent) {
+    int least = parent == null || pages != null ? LEAST_MISSES : LEAST_MISSES >> parent.listedBelow;
     ConcurrentHashMap<Name, InodeId> known = names;
     return known != null
         && known.size() < MOST_LISTED_AHEAD
-        && misses >= Math.max(LEAST_MISSES, known.size() / ENTRIES_PER_CALL);
+        && misses >= Math.max(least, known.size() / ENTRIES_PER_CALL);
+  }
+
+  /** For any thread. A lost update costs a few calls. */
+  void onListedBelow() {
+    listedBelow = listedBelow == 0 ? 1 : 2;
   }
 
   /** Whether the pages cover the listing from the start to the end, without a gap. */

@@ -164,7 +164,12 @@ final class CachedQueries {
           }
         });
     CachedInode directory = listable ? cache.find(parent, Function.identity()) : null;
-    if (directory != null && directory.isWorthListing()) {
+    Place place = directory == null ? null : directory.place();
+    CachedInode above = place == null ? null : cache.find(place.directory(), Function.identity());
+    if (directory != null && directory.isWorthListing(above)) {
+      if (above != null) {
+        above.onListedBelow();
+      }
       listAhead(parent, directory);
     }
   }
