@@ -20,6 +20,7 @@ import io.regionfs.proto.Create;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DelegatedPartQuery;
+import io.regionfs.proto.FileType;
 import io.regionfs.proto.Forwarded;
 import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Operation;
@@ -307,6 +308,11 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       return;
     }
     events.run(state -> state.onAcquired(request, answer, part, environment.nanos() - start));
+    for (SnapshotInode inode : part.getInodesList()) {
+      if (inode.getType() == FileType.FILE_TYPE_DIRECTORY) {
+        service.onAcquired(new InodeId(inode.getId()));
+      }
+    }
   }
 
   private DelegatedPart recordsOf(List<Long> inodes) {

@@ -258,6 +258,9 @@ public interface FileSystem {
       forget(inode);
     }
 
+    /** The directory has been delegated to this node, so its names will seldom be forgotten. */
+    default void onAcquired(InodeId directory) {}
+
     /** As {@link #forget}, and another host may write the file next. May wait for a moment. */
     default void recalled(InodeId inode) {
       forget(inode);

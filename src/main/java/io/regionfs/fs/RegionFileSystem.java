@@ -659,6 +659,14 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
 
     @Override
+    public void onAcquired(InodeId directory) {
+      ForgetListener listener = forgetListener;
+      if (listener != null) {
+        listener.onAcquired(directory);
+      }
+    }
+
+    @Override
     public void changed(InodeId inode) {
       prefetched.drop(inode);
       inodes.forget(inode);

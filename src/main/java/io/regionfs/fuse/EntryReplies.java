@@ -102,7 +102,11 @@ final class EntryReplies {
     long nanos = caches.keepNewAttributes(made.inode());
     NameGrant grant = keepName(directory, name, made.inode(), known, mark);
     boolean unchanged =
-        grant.nanos() > 0 || (name != null && !known && fileSystem.leasedNanos(made.inode()) > 0);
+        grant.nanos() > 0
+            || (name != null
+                && !known
+                && (caches.hasSameNames(directory, mark)
+                    || fileSystem.leasedNanos(made.inode()) > 0));
     AttributeWriter.entry(out, made, grant.nanos(), unchanged ? nanos : 0);
     finish(grant, made.inode(), now, sender);
   }

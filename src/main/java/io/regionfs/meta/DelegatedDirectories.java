@@ -100,6 +100,9 @@ public interface DelegatedDirectories {
 
     /** The same for inodes that stay delegated, and that no other node changes. */
     default void forgetInKernel(List<InodeId> inodes) {}
+
+    /** As {@link Metadata.ForgetListener#onAcquired}. */
+    default void onAcquired(InodeId directory) {}
   }
 
   /** Asks the service to delegate the directory that this command creates. */

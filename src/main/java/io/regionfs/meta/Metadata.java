@@ -426,6 +426,9 @@ public interface Metadata extends AutoCloseable {
       forget(inode);
     }
 
+    /** The directory has been delegated to this node, so its names will seldom be forgotten. */
+    default void onAcquired(InodeId directory) {}
+
     /** As {@link #forget}, but another node made the change. */
     default void recalled(InodeId inode) {
       forget(inode);

@@ -771,6 +771,11 @@ public final class MetadataClient implements Metadata {
       }
 
       @Override
+      public void onAcquired(InodeId directory) {
+        cache.onAcquired(directory);
+      }
+
+      @Override
       public void onUnclaimedOpen(Reply created) {
         holdings.onUnclaimed(created);
       }

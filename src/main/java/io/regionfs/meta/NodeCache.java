@@ -344,6 +344,10 @@ final class NodeCache {
     inodes.forEach(inode -> tell(inode, listener::forget));
   }
 
+  void onAcquired(InodeId directory) {
+    tell(directory, listener::onAcquired);
+  }
+
   /** This node has carried out the command itself. */
   void changedHere(List<InodeId> inodes) {
     inodes.forEach(inode -> tell(inode, listener::changed));

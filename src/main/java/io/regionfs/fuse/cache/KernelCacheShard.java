@@ -261,6 +261,13 @@ public final class KernelCacheShard {
     }
   }
 
+  synchronized void endBusy(long directory, long now) {
+    int at = find(directory);
+    if (at != FULL) {
+      fields[at + BUSY_UNTIL] = now;
+    }
+  }
+
   @GuardedBy("this")
   private void markBusy(int at, long now) {
     if (fields[at + NAMES_UNTIL] - now > 0 || fields[at + BUSY_UNTIL] - now > 0) {

@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  * requested while the node had a lease. This is for programs that only read the ACL.
  *
  * <p>The kernel may not cache names of a directory for a second after they became suspect. Each
- * further change within that second starts it again.
+ * further change within that second starts it again. A delegation to this node ends it.
  */
 public final class KernelCaches implements FileSystem.ForgetListener, AutoCloseable {
   private static final long MARGIN = Duration.ofMillis(100).toNanos();
@@ -234,8 +234,8 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   /**
    * For how many nanoseconds the kernel may cache the attributes of a file that it has just made,
    * so that it does not ask for them to finish the open. Call this before {@link #keepName}. Only
-   * if the name may be cached, or the lease that came with the file lasts, nobody else can have
-   * changed the file.
+   * if the directory {@link #hasSameNames}, or the lease that came with the file lasts, nobody else
+   * can have changed the file.
    */
   public long keepNewAttributes(InodeId file) {
     KernelCacheShard shard = shard(file);
@@ -373,6 +373,11 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   @Override
   public void changed(InodeId inode) {
     shard(inode).changed(inode.value(), clock.getAsLong());
+  }
+
+  @Override
+  public void onAcquired(InodeId directory) {
+    shard(directory).endBusy(directory.value(), clock.getAsLong());
   }
 
   @Override

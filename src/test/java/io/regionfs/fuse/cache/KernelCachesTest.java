@@ -73,6 +73,17 @@ public class KernelCachesTest {
   }
 
   @Test
+  void namesAreCachedAgainAsSoonAsTheDirectoryIsAcquired() {
+    begin();
+    names();
+    host.listener().forget(INODE);
+    host.listener().onAcquired(INODE);
+    assertThat(names()).as("one is still suspect").isZero();
+    caches.checkNames(INODE, () -> false);
+    assertThat(names()).isPositive();
+  }
+
+  @Test
   void theKernelKeepsLessThanTheLease() {
     begin();
     assertThat(attributes()).isBetween(LEASE / 2, LEASE - 1);
