@@ -24,7 +24,7 @@ public final class Files {
   static final int O_WRONLY = OpenFlags.O_WRONLY;
   static final int O_RDWR = OpenFlags.O_RDWR;
   static final int O_TRUNC = OpenFlags.O_TRUNC;
-  static final Caller CALLER = new Caller(1000, 100, 42);
+  public static final Caller CALLER = new Caller(1000, 100, 42);
 
   final FileSystem fs;
 

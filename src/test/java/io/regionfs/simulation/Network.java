@@ -42,6 +42,8 @@ public final class Network {
   private static final Duration MOST_BACK_OFF = Duration.ofMillis(300);
   private static final Duration MOST_CONGESTION = Duration.ofMillis(600);
 
+  private long transfers;
+
   private static final class Server implements RpcServer {
     final SimulatedProcess process;
     final InetSocketAddress address;
@@ -230,6 +232,15 @@ public final class Network {
       held.forEach(Runnable::run);
       held.clear();
     };
+  }
+
+  /** How many one-sided batches have been posted. */
+  public long transfers() {
+    return transfers;
+  }
+
+  void onTransfer() {
+    transfers++;
   }
 
   /** The list gets all such calls from now on. */

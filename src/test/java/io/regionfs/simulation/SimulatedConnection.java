@@ -150,6 +150,7 @@ final class SimulatedConnection implements Connection {
     SimulatedBatch batch = (SimulatedBatch) work;
     CompletableFuture<Void> done = new CompletableFuture<>();
     batch.done = done;
+    fabric.network.onTransfer();
     batch.deadline = process.nanos() + deadline.toNanos();
     inFlight.add(done);
     List<SimulatedBatch.Piece> pieces = batch.pieces();
