@@ -156,7 +156,7 @@ final class OpenInodes implements AutoCloseable {
           opened = inode.adopt(attributes, write, creation::closedMeanwhile);
         } catch (RuntimeException e) {
           abandon(inode, e);
-          throw e;
+          throw e instanceof FsException failure ? inode.orStale(failure) : e; // the name was made
         }
         if (opened) {
           if (write) {

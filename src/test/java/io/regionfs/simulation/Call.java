@@ -128,6 +128,11 @@ final class Call {
             host -> host.isUp() && hosts.contains(host.id()) && host.lent().freeBytes() < bytes);
   }
 
+  /** A new file's open ends with the lease, and others can then remove the file. */
+  boolean mayHaveLostNewFile() {
+    return method.equals("create") && causes.contains(Cause.LEASE_LOST);
+  }
+
   boolean waitsForLock() {
     return method.equals("lock") && (boolean) arguments.get(1);
   }

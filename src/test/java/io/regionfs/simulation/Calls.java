@@ -4,6 +4,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenDirectory;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.metaserver.MetadataOptions;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.lang.reflect.InvocationTargetException;
@@ -108,6 +109,9 @@ final class Calls {
   }
 
   private FsException explain(Call call, FsException failure) {
+    if (failure.errno() == Errno.ESTALE && call.mayHaveLostNewFile()) {
+      return new Cause.Explained(failure, Cause.LEASE_LOST);
+    }
     if (Cause.isNamed(failure) || !Cause.isNeededFor(failure.errno())) {
       return failure;
     }

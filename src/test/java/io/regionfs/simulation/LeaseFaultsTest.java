@@ -104,4 +104,22 @@ class LeaseFaultsTest {
       assertThat(other.files().attributes(file).size()).isEqualTo(16);
     }
   }
+
+  @Test
+  void aCreateWhoseFileWasRemovedAfterTheLeaseDoesNotReportAMissingDirectory() {
+    Runnable deliver =
+        cluster.network.holdReplies(call -> call.request().getOperation().hasCreate());
+    var failure = cluster.inBackground(() -> catchThrowable(() -> make("late")));
+    Runnable heal =
+        cluster.network.drop(
+            call -> call.from().equals(maker.name) && call.request().hasMembership());
+    cluster.awaitLeaseEnd(maker);
+    other.files().unlink(ROOT, Name.of("late"));
+    heal.run();
+    cluster.awaitRenewals();
+
+    deliver.run();
+
+    assertThat(cluster.join(failure)).hasMessageContaining("ESTALE");
+  }
 }
