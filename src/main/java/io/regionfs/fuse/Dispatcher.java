@@ -67,7 +67,7 @@ final class Dispatcher implements AutoCloseable {
     this.fileSystem = fileSystem;
     this.rootSquash = squashRoot ? new RootSquash(fileSystem, caches::isRefreshing) : null;
     this.retries = new EstaleRetries(fileSystem, new RepeatedCalls(SystemCall::onceAsleep));
-    this.walks = new PathWalks(caches, retries);
+    this.walks = new PathWalks(caches, retries, SystemCall::of);
     KernelDirectories dentries = new KernelDirectories(records.dentries());
     RenameRaces races = new RenameRaces(fileSystem, caches, retries, dentries);
     this.lookups = new Lookups(dentries, races, retries, records.isInherited());

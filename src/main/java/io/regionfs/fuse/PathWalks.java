@@ -9,24 +9,31 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntFunction;
 
 /**
  * Holds a path walk back until the kernel has no outdated name in the directory that it enters, and
  * reports which requests may hold the lock of a directory. See {@link KernelCaches#checkNames}.
  */
 final class PathWalks {
-  /** A call that got ESTALE, and has not entered the directory again. */
-  private record Restart(InodeId directory, long end) {}
+  /**
+   * A call that got ESTALE in a directory.
+   *
+   * @param entered whether it has entered the directory again
+   */
+  private record Restart(InodeId directory, long end, boolean entered) {}
 
   /** By thread. */
   private final Map<Integer, Restart> restarts = new ConcurrentHashMap<>();
 
   private final KernelCaches caches;
   private final EstaleRetries retries;
+  private final IntFunction<SystemCall> callOfThread;
 
-  PathWalks(KernelCaches caches, EstaleRetries retries) {
+  PathWalks(KernelCaches caches, EstaleRetries retries, IntFunction<SystemCall> callOfThread) {
     this.caches = caches;
     this.retries = retries;
+    this.callOfThread = callOfThread;
   }
 
   /** Runs the handler of a request. */
@@ -58,9 +65,13 @@ final class PathWalks {
     int thread = in.thread();
     InodeId directory = in.nodeId();
     Restart restart = restarts.isEmpty() ? null : restarts.get(thread);
+    boolean repeated = false;
     if (restart != null && restart.directory.equals(directory)) {
-      restarts.remove(thread);
-      if (!retries.mayRestart(thread)) {
+      repeated = !retries.mayRestart(thread);
+      if (!repeated) {
+        restarts.remove(thread);
+      } else if (!restart.entered) {
+        restarts.put(thread, new Restart(directory, restart.end, true));
         caches.drainNames(directory);
       }
     }
@@ -70,14 +81,19 @@ final class PathWalks {
       if (e.errno() == Errno.ESTALE) {
         long now = System.nanoTime();
         restarts.values().removeIf(old -> old.end - now < 0);
-        restarts.put(thread, new Restart(directory, now + RepeatedCalls.LONGEST.toNanos()));
+        restarts.put(thread, new Restart(directory, now + RepeatedCalls.LONGEST.toNanos(), false));
         retries.restarts(thread);
+        repeated = true;
       }
       throw e;
+    } finally {
+      if (repeated) {
+        caches.pauseNames(directory);
+      }
     }
   }
 
   private boolean isRestartable(int thread) {
-    return SystemCall.of(thread).isRestartable() && retries.mayRestart(thread);
+    return callOfThread.apply(thread).isRestartable() && retries.mayRestart(thread);
   }
 }

@@ -149,6 +149,14 @@ public final class KernelCacheShard {
     }
   }
 
+  /** Makes {@link #giveName} refuse, as after a change. */
+  synchronized void pauseNames(long directory, long now) {
+    int at = claim(directory, now);
+    if (at != FULL) {
+      fields[at + BUSY_UNTIL] = now + BUSY;
+    }
+  }
+
   synchronized boolean hasSameNames(long directory, long mark) {
     return namesDropped[stripe(directory)] <= mark;
   }

@@ -304,6 +304,15 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     nameInvalidator.drain(directory);
   }
 
+  /**
+   * Lets the kernel cache no further name of the directory for a second, because repeated calls
+   * queue for its lock. They cannot release it again, so each would wait for the name that the one
+   * before has changed to expire.
+   */
+  public void pauseNames(InodeId directory) {
+    shard(directory).pauseNames(directory.value(), now());
+  }
+
   /** Serves a request for which the kernel may hold the lock of this inode. */
   public void whileLocked(InodeId inode, Runnable request) {
     nameInvalidator.locked(inode.value());
