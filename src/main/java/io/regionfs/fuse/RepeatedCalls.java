@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntFunction;
+import java.util.function.LongSupplier;
 
 /**
  * Knows which threads are in a system call that the kernel repeats after ESTALE. It does so once: a
@@ -19,29 +20,37 @@ final class RepeatedCalls {
   /** Threads that have ended are forgotten after this time. */
   static final Duration LONGEST = Duration.ofSeconds(30);
 
-  private record Call(SystemCall call, long number, long end) {
-    boolean isOver() {
-      return end - System.nanoTime() < 0;
-    }
-  }
+  private record Call(SystemCall call, long number, long end) {}
 
   private final IntFunction<SystemCall> callOfThread;
+  private final LongSupplier clock;
   private final AtomicLong begun = new AtomicLong();
   private final Map<Integer, Call> calls = new ConcurrentHashMap<>();
 
   RepeatedCalls(IntFunction<SystemCall> callOfThread) {
+    this(callOfThread, System::nanoTime);
+  }
+
+  RepeatedCalls(IntFunction<SystemCall> callOfThread, LongSupplier clock) {
     this.callOfThread = callOfThread;
+    this.clock = clock;
+  }
+
+  /** A call that takes the lock of a directory may wait for any time. */
+  private boolean isOver(int thread, Call refused) {
+    return refused.end - clock.getAsLong() < 0
+        && !(refused.call.isRestartable() && refused.call.equals(callOfThread.apply(thread)));
   }
 
   /** To be called before the thread gets ESTALE. */
   void begin(int thread) {
-    calls.values().removeIf(Call::isOver);
+    calls.entrySet().removeIf(old -> isOver(old.getKey(), old.getValue()));
     calls.put(
         thread,
         new Call(
             callOfThread.apply(thread),
             begun.incrementAndGet(),
-            System.nanoTime() + LONGEST.toNanos()));
+            clock.getAsLong() + LONGEST.toNanos()));
   }
 
   /** How many calls have got ESTALE so far. */
@@ -60,7 +69,7 @@ final class RepeatedCalls {
     if (refused == null) {
       return false;
     }
-    if (refused.isOver() || refused.call.differsFrom(callOfThread.apply(thread))) {
+    if (isOver(thread, refused) || refused.call.differsFrom(callOfThread.apply(thread))) {
       calls.remove(thread, refused);
       return false;
     }

@@ -27,8 +27,9 @@ class PathWalksTest {
   private final LeasedHost host = new LeasedHost.Shared().newHost();
   private final AtomicLong now = new AtomicLong();
   private final KernelCaches caches = new KernelCaches(host.fileSystem(), channel, now::get);
+  private SystemCall call = OPENAT2;
   private final EstaleRetries retries =
-      new EstaleRetries(host.fileSystem(), new RepeatedCalls(thread -> OPENAT2));
+      new EstaleRetries(host.fileSystem(), new RepeatedCalls(thread -> call, now::get));
   private final PathWalks walks = new PathWalks(caches, retries, thread -> OPENAT2);
   private final AnonymousBuffer buffer = new AnonymousBuffer(FuseLimits.BUFFER_BYTES);
   private final Request request = new Request(buffer);
@@ -52,6 +53,16 @@ class PathWalksTest {
     now.addAndGet(nanos);
     request.received(new RequestBuilder(Opcode.GETATTR, 1, ROOT.value()).into(buffer));
     walks.serve(Opcode.GETATTR, request, () -> {});
+  }
+
+  @Test
+  void aCallIsNotRestartedTwiceHoweverLongItWaits() {
+    retries.onMaybeRestarted(1);
+    now.addAndGet(2 * RepeatedCalls.LONGEST.toNanos());
+    retries.onMaybeRestarted(2);
+    assertThat(retries.mayRestart(1)).isFalse();
+    call = SystemCall.HIDDEN;
+    assertThat(retries.mayRestart(1)).as("the thread has ended").isTrue();
   }
 
   @Test
