@@ -117,7 +117,7 @@ final class MultipartRegion implements Region {
       if (end <= size.bytes()) {
         List<Piece> pieces = parts.pieces(offset, end);
         reserve(pieces);
-        overwrite(pieces, source, position - offset);
+        overwrite(pieces, offset, source, position, PageRuns.whole(length));
         done = confirmSize(size, pieces);
       } else {
         done =
@@ -166,19 +166,26 @@ final class MultipartRegion implements Region {
   }
 
   /**
-   * Never extends the first part, even if the file has shrunk.
+   * Writes the runs within each piece together, because a page of small numbers has hundreds. Never
+   * extends the first part, even if the file has shrunk. Another part may end before the file does,
+   * so its last run goes first and extends it.
    *
-   * @param origin where the file's first byte would be in the buffer
+   * @param pieces each has a byte of a run
    */
-  private void overwrite(List<Piece> pieces, TransferBuffer source, long origin) {
+  private void overwrite(
+      List<Piece> pieces, long offset, TransferBuffer source, int position, PageRuns runs) {
     parts.forEach(
         pieces,
         (part, piece) -> {
-          int position = (int) (origin + piece.offset());
-          if (piece.part() == FIRST) {
-            part.overwrite(piece.offset(), source, position, PageRuns.whole(piece.length()));
-          } else {
-            part.write(piece.offset(), source, position, piece.length());
+          int from = (int) (piece.offset() - offset);
+          PageRuns left = runs.within(from, from + piece.length());
+          if (piece.part() != FIRST) {
+            int start = left.start(left.size() - 1);
+            part.write(offset + start, source, position + start, left.last() - start);
+            left = left.within(from, start);
+          }
+          if (!left.isEmpty()) {
+            part.overwrite(piece.offset(), source, position + from, left.from(from));
           }
         });
   }
@@ -191,11 +198,14 @@ final class MultipartRegion implements Region {
     do {
       size = sizeFor(offset + runs.last());
       pieces = new ArrayList<>();
-      for (int run = 0; run < runs.size(); run++) {
-        long end = Math.min(size.bytes(), offset + runs.end(run));
-        pieces.addAll(parts.pieces(offset + runs.start(run), end));
+      long end = Math.min(size.bytes(), offset + runs.last());
+      for (Piece piece : parts.pieces(offset + runs.first(), end)) {
+        PageRuns some = runs.within((int) (piece.offset() - offset), (int) (piece.end() - offset));
+        if (!some.isEmpty()) {
+          pieces.add(new Piece(piece.part(), offset + some.first(), some.last() - some.first()));
+        }
       }
-      overwrite(pieces, source, position - offset);
+      overwrite(pieces, offset, source, position, runs);
     } while (!confirmSize(size, pieces));
   }
 

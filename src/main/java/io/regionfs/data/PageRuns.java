@@ -70,6 +70,19 @@ public final class PageRuns {
     return moved;
   }
 
+  /** What the runs have of a range. The positions stay the same. */
+  PageRuns within(int from, int to) {
+    PageRuns some = new PageRuns(size);
+    for (int i = 0; i < size; i++) {
+      int start = Math.max(from, starts[i]);
+      int end = Math.min(to, ends[i]);
+      if (start < end) {
+        some.add(start, end);
+      }
+    }
+    return some;
+  }
+
   /** The length of all runs together. */
   public int bytes() {
     int bytes = 0;

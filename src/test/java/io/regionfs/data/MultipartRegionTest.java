@@ -139,6 +139,25 @@ class MultipartRegionTest {
     assertThat(ones.read(atOne, 0, 8 << 20)).isEqualTo(data);
   }
 
+  /** As when a program fills a new mapped array with small numbers. */
+  @Test
+  void scatteredChangesOfPagesTakeFewStepsForEachStripe() {
+    atOne.truncate(5 * STRIPE);
+    byte[] changed = RegionBytes.pattern(4 * STRIPE, 1);
+    byte[] expected = new byte[5 * STRIPE];
+    int[] bounds = new int[2_000];
+    for (int i = 0; i < bounds.length; i += 2) {
+      bounds[i] = 254 + 128 * i;
+      bounds[i + 1] = bounds[i] + 3;
+      System.arraycopy(changed, bounds[i], expected, 4096 + bounds[i], 3);
+    }
+
+    assertThat(dying.survives(10, () -> others.overwrite(elsewhere, 4096, changed, bounds)))
+        .isTrue();
+
+    assertThat(ones.read(atOne, 0, 8 << 20)).isEqualTo(expected);
+  }
+
   @Test
   void skipsAHoleWithOneCallForEachPart() {
     long far = 1L << 40;
