@@ -15,6 +15,7 @@ import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -100,7 +101,7 @@ class DeferredClosesTest {
         files(writer).append(file, "+");
       }
     }
-    maker.files().sync();
+    cluster.pass(Duration.ofSeconds(2));
     Attributes committed = add("dirsync").metadata().attributes(inode);
     assertThat(committed.size()).isEqualTo(5);
     assertThat(committed.atHome()).isFalse();
