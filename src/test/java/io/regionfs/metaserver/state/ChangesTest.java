@@ -76,10 +76,12 @@ class ChangesTest {
     assertThat(changed()).isEmpty();
     tree.open(file, A, true);
     assertThat(changed()).containsExactly(file);
-    tree.open(file, B, true);
+        tree.open(file, A, true);
     assertThat(changed()).as("written already").isEmpty();
+    tree.open(file, B, true);
+    assertThat(changed()).as("no sole writer any more").containsExactly(file);
     tree.close(file, B);
-    assertThat(changed()).isEmpty();
+    assertThat(changed()).as("a sole writer again").containsExactly(file);
     long now = tree.now();
     tree.settle(values(file, 3, now));
     assertThat(changed()).as("still written").isEmpty();
@@ -106,7 +108,7 @@ class ChangesTest {
   }
 
   @Test
-  void theEndOfANodeChangesWhatItRemoves() {
+  void theEndOfANodeChangesWhatItRemovesOrWroteAlone() {
     tree.open(file, A, true);
     long nameless =
         inode(tree.create(Tree.creation(ROOT, "g", FileType.FILE_TYPE_FILE).setOpenBy(A)));
@@ -115,6 +117,6 @@ class ChangesTest {
     tree.close(nameless, B);
     assertThat(changed()).isEmpty();
     tree.expire(A);
-    assertThat(changed()).containsExactly(nameless);
+    assertThat(changed()).containsExactly(file, nameless);
   }
 }
