@@ -296,9 +296,8 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
     }
     send(rest);
     try {
-      for (Waiting close : underWay) {
-        environment.await(close.sent);
-      }
+      await(underWay);
+
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "interrupted while files were being closed", e);
     }
@@ -307,6 +306,31 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
   /** Closes the written files whose leases have ended: they may have lost their names. */
   void sendChanged() {
     send(take(close -> close.file.atHome() && !metadata.isHeld(close.inode.id()), MOST));
+  }
+
+  /** Ends the write session of a file that has lost a name, or waits until the timer has. */
+  void sendRemoved(InodeId file) {
+    long now = environment.nanos();
+    Predicate<Waiting> ofFile = close -> close.file.atHome() && close.inode.id().equals(file);
+
+    List<Waiting> underWay;
+    List<Waiting> rest;
+    synchronized (this) {
+      underWay = sending.stream().filter(ofFile).filter(close -> close.due - now <= 0).toList();
+      rest = take(ofFile, MOST);
+    }
+    send(rest);
+    try {
+      await(underWay);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // the removal itself has succeeded
+    }
+  }
+
+  private void await(List<Waiting> closes) throws InterruptedException {
+    for (Waiting close : closes) {
+      environment.await(close.sent);
+    }
   }
 
   private synchronized void checkInvariants() {

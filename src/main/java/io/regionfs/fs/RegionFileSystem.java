@@ -279,8 +279,13 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public void unlink(InodeId parent, Name name) {
+    InodeId removed = metadata.cachedChild(parent, name);
     inodes.drop(metadata.unlink(parent, name));
-    inodes.deferredCloses().sendChanged(); // so that memory and quota are free
+    if (removed != null) {
+      inodes.deferredCloses().sendRemoved(removed); // so that memory and quota are free
+    } else {
+      inodes.deferredCloses().sendChanged();
+    }
   }
 
   @Override
@@ -290,7 +295,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public void rename(InodeId oldParent, Name oldName, InodeId newParent, Name newName, int flags) {
+    InodeId replaced = metadata.cachedChild(newParent, newName);
     inodes.drop(metadata.rename(oldParent, oldName, newParent, newName, flags));
+    if (replaced != null) {
+      inodes.deferredCloses().sendRemoved(replaced);
+    }
   }
 
   /**

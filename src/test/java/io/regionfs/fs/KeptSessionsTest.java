@@ -114,6 +114,24 @@ class KeptSessionsTest {
     assertThat(home.lent().usedBytes()).isZero();
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aRemovalThatMeetsTheEndOfTheSessionFreesTheMemoryAtOnce(boolean replaces) {
+    for (int micros = 190_000; micros < 205_000; micros += 250) {
+      var unused = files(home).make("next", "");
+      rewriteInTurn(writer);
+      cluster.pass(Duration.ofNanos(1000L * micros));
+      unused = files(writer).lookup("file").inode();
+
+      if (!replaces) {
+        files(writer).unlink("file");
+        assertThat(home.lent().usedBytes()).as("unlink after %d µs", micros).isZero();
+      }
+      writer.files().rename(InodeId.ROOT, Name.of("next"), InodeId.ROOT, Name.of("file"), 0);
+      assertThat(home.lent().usedBytes()).as("rename after %d µs", micros).isZero();
+    }
+  }
+
   @Test
   void theLossOfTheWriterLosesNothing() {
     rewriteInTurn(writer);
