@@ -251,11 +251,13 @@ class ClusterIT extends SharedCluster {
     Files.writeString(cluster.mnt(2).resolve("signalled"), "first\n");
     String program =
         """
-        import os, signal, sys, threading
+        import os, signal, subprocess, sys, threading
         log, home = os.open(sys.argv[1], os.O_WRONLY | os.O_APPEND), int(sys.argv[2])
         os.write(log, b'second\\n')
         os.kill(home, signal.SIGSTOP)
         try:
+            while set(subprocess.check_output(['ps', '-Lo', 's=', '-p', str(home)]).split()) != {b'T'}:
+                pass  # the threads stop one by one
             if os.fork() == 0:
                 signal.setitimer(signal.ITIMER_REAL, 0.2)
                 os.write(log, b'killed\\n')
