@@ -14,7 +14,9 @@ import io.regionfs.threads.Environment;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -45,6 +47,12 @@ final class FileLocks {
   private volatile @Nullable LockRecords records;
 
   private volatile long handle;
+
+  /** By the kernel's number, see {@link #withOwner}. */
+  private final Map<Long, Long> flockOwners = new ConcurrentHashMap<>(2);
+
+  /** The owner of a flock that an earlier process has taken through this file. */
+  private volatile @Nullable Long resumedOwner;
 
   /** Has the kernel write back and drop a file's mapped pages, when a lock is taken or released. */
   interface PageRefresh {
@@ -78,6 +86,10 @@ final class FileLocks {
 
   /** See {@link OpenFile#resumeLock}. */
   void resume(LockRequest lock, boolean lost) {
+    if (lock.flock()) {
+      resumedOwner = lock.owner();
+    }
+
     Holder holder = new Holder(inode, lock.owner(), lock.flock());
     if (!table.taken(holder, lock, this, nodeLease.lost().getAsLong()) || lost) {
       table.lost(holder);
@@ -221,7 +233,9 @@ final class FileLocks {
    *
    * @param mapped the kernel may keep pages of the file
    */
-  void lock(LockRequest request, boolean wait, boolean mapped) {
+  void lock(LockRequest asked, boolean wait, boolean mapped) {
+    LockRequest request = asked.flock() ? withOwner(asked) : asked;
+
     Holder holder = new Holder(inode, request.owner(), request.flock());
     if (request.kind() == LockRequest.Kind.UNLOCK) {
       unlock(holder, request, mapped);
@@ -290,6 +304,25 @@ final class FileLocks {
       }
       pages.refresh(inode, false);
     }
+  }
+
+  /**
+   * The kernel derives the owner of a flock from the open file's address. It reuses that before
+   * RELEASE has ended the previous file's lock, so this file may need another number.
+   */
+  private LockRequest withOwner(LockRequest flock) {
+    Long resumed = resumedOwner;
+    long owner =
+        resumed != null ? resumed : flockOwners.computeIfAbsent(flock.owner(), this::unusedOwner);
+    return new LockRequest(owner, true, flock.kind(), flock.first(), flock.last(), flock.pid());
+  }
+
+  private long unusedOwner(long wanted) {
+    long owner = wanted;
+    while (table.meets(new Holder(inode, owner, true), 0, Long.MAX_VALUE)) {
+      owner += 1L << Integer.SIZE;
+    }
+    return owner;
   }
 
   private void unlock(Holder holder, LockRequest request, boolean mapped) {

@@ -76,7 +76,7 @@ final class LockHandlers {
 
   void setlk(Request in, Reply out) {
     OpenFile file = files.toLock(in);
-    LockRequest wanted = request(in);
+    LockRequest wanted = wanted(in);
     if (!ask(in, () -> tryLock(file, wanted), granted -> !granted)) {
       throw new FsException(Errno.EAGAIN, "another's lock stands against it");
     }
@@ -117,7 +117,7 @@ final class LockHandlers {
   /** As {@link #setlk}, but waits until the lock is free. */
   void setlkw(Request in, Reply out) {
     OpenFile file = files.toLock(in);
-    LockRequest wanted = request(in);
+    LockRequest wanted = wanted(in);
     // A resent request may have a place in the queue, which only a request that waits takes over.
     // An attempt that needs a call would cost a second one if it failed.
     boolean tries = wanted.kind() == Kind.UNLOCK || (!in.isResent() && file.grantsLocks());
@@ -151,6 +151,14 @@ final class LockHandlers {
       boolean unused = reply.error(Errno.ENOLCK);
       reply.close();
     }
+  }
+
+  private LockRequest wanted(Request in) {
+    LockRequest wanted = request(in);
+    if (!wanted.flock() && wanted.kind() != Kind.UNLOCK) {
+      closing.awaitPreviousOwner(in.node(), in.int64(Handle.HANDLE), wanted.owner());
+    }
+    return wanted;
   }
 
   private static LockRequest request(Request in) {

@@ -111,6 +111,17 @@ class FileLocksTest {
         .isEqualTo(new LockRequest(1, false, Kind.EXCLUSIVE, 0, END, 0));
   }
 
+  @Test
+  void aLateReleaseLeavesTheFlockOfTheNextFileWithTheSameOwner() {
+    try (OpenFile closed = one.open(inode, O_RDWR, Files.CALLER)) {
+      closed.lock(flock(1, Kind.SHARED), false);
+      here.lock(flock(1, Kind.SHARED), false);
+    }
+    assertThat(isFree()).isFalse();
+    here.lock(flock(1, Kind.UNLOCK), false);
+    assertThat(isFree()).isTrue();
+  }
+
   /** As POSIX has it: whichever descriptor of the file the process closes. */
   @Test
   void aCloseEndsThePosixLocksOfItsOwnerAlone() {
