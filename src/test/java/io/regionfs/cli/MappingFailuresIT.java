@@ -36,14 +36,19 @@ class MappingFailuresIT extends SharedCluster {
   private List<Path> fill() throws Exception {
     List<Path> full = List.of(cluster.mnt(1).resolve("full1"), cluster.mnt(2).resolve("full2"));
     long[] ends = new long[full.size()];
-    for (long bytes = 512L * MIB; bytes >= PAGE; bytes /= 2) {
-      for (int i = 0; i < ends.length; i++) {
-        if (cluster.shell.run("fallocate", "-o", ends[i], "-l", bytes, full.get(i)).exit() == 0) {
-          ends[i] += bytes;
+    // While they are open they have passthrough, so each stays on its host.
+    try (FileChannel first = FileChannel.open(full.get(0), CREATE, READ, WRITE);
+        FileChannel second = FileChannel.open(full.get(1), CREATE, READ, WRITE)) {
+      for (long bytes = 128L * MIB; bytes >= PAGE; bytes /= 2) {
+        for (int i = 0; i < ends.length; i++) {
+          while (cluster.shell.run("fallocate", "-o", ends[i], "-l", bytes, full.get(i)).exit()
+              == 0) {
+            ends[i] += bytes;
+          }
         }
       }
+      assertThat(first.size() + second.size()).isGreaterThan(512L * MIB);
     }
-    assertThat(ends[0] + ends[1]).isGreaterThan(512L * MIB);
     return full;
   }
 
