@@ -133,11 +133,10 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
 
   private synchronized boolean add(OpenInode inode, Holding held, boolean reopened) {
     long now = environment.nanos();
-    int least = reopened ? LONG_SERIES : 2;
+    int least = reopened && !held.othersWrite() ? LONG_SERIES : 2;
     boolean inSeries =
         extendSeries(reopened ? inode.id() : OTHER_FILES, inode.openedAt(), now) >= least;
-    boolean worthIt = inSeries || (reopened && held.othersWrite()); // then it stays at home anyway
-    if (!waiting.containsKey(inode) && (!worthIt || waiting.size() + sending.size() >= MOST)) {
+    if (!waiting.containsKey(inode) && (!inSeries || waiting.size() + sending.size() >= MOST)) {
       return false;
     }
     Waiting close = waiting.computeIfAbsent(inode, key -> new Waiting(inode, held.file()));

@@ -15,7 +15,6 @@ import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -101,7 +100,7 @@ class DeferredClosesTest {
         files(writer).append(file, "+");
       }
     }
-    cluster.pass(Duration.ofSeconds(2));
+    maker.files().sync();
     Attributes committed = add("dirsync").metadata().attributes(inode);
     assertThat(committed.size()).isEqualTo(5);
     assertThat(committed.atHome()).isFalse();
