@@ -76,7 +76,7 @@ class ChangesTest {
     assertThat(changed()).isEmpty();
     tree.open(file, A, true);
     assertThat(changed()).containsExactly(file);
-        tree.open(file, A, true);
+    tree.open(file, A, true);
     assertThat(changed()).as("written already").isEmpty();
     tree.open(file, B, true);
     assertThat(changed()).as("no sole writer any more").containsExactly(file);
