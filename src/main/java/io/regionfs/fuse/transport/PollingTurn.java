@@ -81,6 +81,10 @@ public final class PollingTurn implements AutoCloseable {
   @GuardedBy("this")
   private long takenAt;
 
+  /** Whether the last request came long after the one before. */
+  @GuardedBy("this")
+  private boolean paused;
+
   /** A moving average of how long a request takes. */
   @GuardedBy("this")
   private long averageNanos;
@@ -135,9 +139,14 @@ public final class PollingTurn implements AutoCloseable {
     }
   }
 
-  /** The holder is about to sleep until there is a request, so no thread needs to watch it. */
+  /**
+   * The holder is about to sleep until there is a request, so no thread needs to watch it. Between
+   * requests that follow each other closely, the timer runs on: that saves two system calls.
+   */
   synchronized void sleeps() {
-    setTimer(0);
+    if (paused) {
+      setTimer(0);
+    }
   }
 
   @GuardedBy("this")
@@ -179,7 +188,9 @@ public final class PollingTurn implements AutoCloseable {
       return false;
     }
     current = true;
-    takenAt = System.nanoTime();
+    long now = System.nanoTime();
+    paused = now - takenAt > 2 * PATIENCE_NANOS;
+    takenAt = now;
     if (timerEnd - takenAt < PATIENCE_NANOS) {
       setTimer(2 * PATIENCE_NANOS);
     }

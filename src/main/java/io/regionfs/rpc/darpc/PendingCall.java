@@ -51,7 +51,7 @@ final class PendingCall {
    * connection.
    */
   void wake() {
-    if (caller != null) {
+    if (caller != null && caller != Thread.currentThread()) {
       LockSupport.unpark(caller);
     }
   }
