@@ -3,6 +3,7 @@ package io.regionfs.meta;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Metadata.DirectoryPage;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.proto.FileRights;
@@ -57,7 +58,8 @@ final class CachedInode {
   private volatile @Nullable ConcurrentHashMap<Name, InodeId> names;
 
   /**
-   * All pages of the listing are cached, so a name that is not in {@link #names} does not exist.
+   * The directory is empty or all pages of its listing are cached, so a name that is not in {@link
+   * #names} does not exist.
    */
   private volatile boolean namesComplete;
 
@@ -148,6 +150,9 @@ final class CachedInode {
   }
 
   void put(Attributes value, FileRights rights) {
+    if (value.type() == FileType.DIRECTORY && value.size() == 0) {
+      namesComplete = true;
+    }
     Attributes before = attributes();
     holding =
         Holding.of(

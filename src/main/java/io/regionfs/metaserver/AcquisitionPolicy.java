@@ -6,6 +6,8 @@ import io.regionfs.metaserver.state.NamedInodes;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Acquired;
+import io.regionfs.proto.Create;
+import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -23,6 +25,8 @@ import java.util.function.LongSupplier;
  * <p>An inode that had to be returned for a command of another node stays with the service for a
  * while. This time grows with each return. So hosts that share a directory do not spend their time
  * on returns. Only the leader knows these times, and the next leader begins anew.
+ *
+ * <p>A new directory stays with the service too, if others have changed the last ones beside it.
  */
 final class AcquisitionPolicy {
   private static final int GROWTH = 4;
@@ -32,6 +36,8 @@ final class AcquisitionPolicy {
 
   private static final Duration EVICTION_PAUSE = Duration.ofMillis(5);
   private static final int MOST_PAUSES = 100_000;
+  private static final int MOST_PARENTS = 10_000;
+  private static final int SHARED_SIBLINGS = 2;
 
   private final Replica replica;
   private final LongSupplier clock;
@@ -39,6 +45,16 @@ final class AcquisitionPolicy {
   private final Map<Long, Pause> pauses = new HashMap<>();
   private final RecentUsers readers = new RecentUsers();
   private final RecentUsers writers = new RecentUsers();
+
+  /** By their parents. */
+  private final Map<Long, Youngest> youngest = new HashMap<>();
+
+  /**
+   * The last directory that was made in another.
+   *
+   * @param sharedBefore how many in a row before it were changed by others than their makers
+   */
+  private record Youngest(long directory, int maker, int sharedBefore) {}
 
   /**
    * How long a directory stays with the service.
@@ -80,6 +96,35 @@ final class AcquisitionPolicy {
     for (long directory : Footprint.directories(request.getOperation())) {
       writers.note(directory, node, clock.getAsLong());
     }
+  }
+
+  /** The command that makes an inode, without a wish for a delegation that would not last. */
+  Operation judged(Operation operation) {
+    Create create = operation.getCreate();
+    return create.hasHolder() && sharedInARow(create.getParent()) == SHARED_SIBLINGS
+        ? operation.toBuilder().setCreate(create.toBuilder().clearHolder()).build()
+        : operation;
+  }
+
+  /** Called with the reply to a command that makes an inode. */
+  void onCreated(Create asked, Reply reply) {
+    if (asked.hasHolder() && reply.getErrno() == 0) {
+      if (youngest.size() > MOST_PARENTS) {
+        youngest.clear();
+      }
+      long parent = asked.getParent();
+      youngest.put(
+          parent,
+          new Youngest(
+              reply.getAttributes().getInode(), asked.getHolder().getNode(), sharedInARow(parent)));
+    }
+  }
+
+  private int sharedInARow(long parent) {
+    Youngest last = youngest.get(parent);
+    return last != null && isShared(last.directory, last.maker)
+        ? Math.min(SHARED_SIBLINGS, last.sharedBefore + 1)
+        : 0;
   }
 
   /** Called when directories were returned because somebody else needed them. */

@@ -58,10 +58,12 @@ final class Grants {
     long now = term.now();
     Attributes shown = reply.getAttributes();
     long file = shown.getType() == FileType.FILE_TYPE_FILE ? shown.getInode() : 0;
+    long listed = request.getQuery().getList().getDirectory();
     List<Long> wanted = new ArrayList<>();
     for (long inode : AffectedInodes.keepable(names, request.getQuery(), reply)) {
       if (inode != file
-          && (!names.isDirectory(inode) || recalls.onQuestion(inode, holder.node(), now))) {
+          && (!names.isDirectory(inode)
+              || recalls.onQuestion(inode, holder.node(), inode == listed, now))) {
         wanted.add(inode);
       }
     }

@@ -200,6 +200,13 @@ final class LeaderState {
       case ACQUIRE_INODES -> answeredOr(request, this::acquire);
       case TAKE_LOCK_RIGHT ->
           answeredOr(request, asked -> CompletableFuture.completedFuture(LockCommands.DENIED));
+      case CREATE ->
+          propose(request, acquisitions.judged(operation))
+              .thenApply(
+                  reply -> {
+                    acquisitions.onCreated(operation.getCreate(), reply);
+                    return reply;
+                  });
       case END_EXPORT ->
           exports
               .recallNamesOf(operation.getEndExport())

@@ -147,12 +147,16 @@ final class RecallTracker {
     return nodes;
   }
 
-  /** A node has asked about a directory. Returns whether a lease is worth its recall. */
-  boolean onQuestion(long directory, int node, long now) {
+  /**
+   * A node has asked about a directory. Returns whether a lease is worth its recall. After a
+   * listing it is, because questions about the entries follow.
+   */
+  boolean onQuestion(long directory, int node, boolean listing, long now) {
     Cooling known = cooling.get(directory);
     return known == null
         || known.until <= now
-        || known.questions.merge(node, 1, Integer::sum) >= QUESTIONS_PER_RECALL;
+        || known.questions.merge(node, listing ? QUESTIONS_PER_RECALL : 1, Integer::sum)
+            >= QUESTIONS_PER_RECALL;
   }
 
   /**

@@ -5,6 +5,7 @@ import static io.regionfs.model.InodeId.ROOT;
 import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.simulation.Network;
@@ -71,6 +72,18 @@ class BusyDirectoryTest {
     }
 
     assertThat(lookups).hasSizeLessThan(10);
+  }
+
+  @Test
+  void anEmptyDirectoryNeedsNoLookupUntilItChanges() {
+    InodeId directory = there.fs.makeDirectory(ROOT, Name.of("d"), 0755, CALLER).inode();
+    assertThat(exists("d")).isTrue();
+    lookups.clear();
+    assertThat(Files.refusal(() -> here.fs.lookup(directory, Name.of("f")))).contains(Errno.ENOENT);
+    assertThat(lookups).isEmpty();
+
+    InodeId file = there.fs.makeFile(directory, Name.of("f"), 0644, CALLER).inode();
+    assertThat(here.fs.lookup(directory, Name.of("f")).inode()).isEqualTo(file);
   }
 
   @Test

@@ -159,6 +159,22 @@ class SharedCostsTest {
     assertThat(commits).isLessThanOrEqualTo(2 * names + 50);
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {2, 8})
+  void aDirectoryForEachStepIsNotDelegatedAndReturnedEachTime(int hosts) {
+    cluster.addAll(hosts, 64 << 20);
+    for (int step = 0; step < 50; step++) {
+      InodeId directory =
+          host(step).fs.makeDirectory(ROOT, Name.of("step" + step), 0755, CALLER).inode();
+      for (int rank = 0; rank < hosts; rank++) {
+        host(rank).fs.makeFile(directory, Name.of("rank" + rank), 0644, CALLER);
+      }
+    }
+    assertThat(cluster.consensus.log())
+        .filteredOn(one -> one.getOperation().hasDelegated())
+        .hasSizeLessThan(15);
+  }
+
   @Test
   void anOpenStaysOutOfTheLogThroughChangesAndLeadersUntilTheFileIsRemoved() {
     cluster.addAll(2, 64 << 20, "dirsync");
