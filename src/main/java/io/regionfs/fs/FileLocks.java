@@ -14,19 +14,23 @@ import io.regionfs.threads.Environment;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
-import java.util.Map;
+import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The locks that programs take through one open file description. {@link Metadata} grants them.
  * {@link HeldLocks} has those of this node, so a request that changes nothing costs no call. Safe
- * for use by many threads. During a call, this class holds no lock of its own.
+ * for use by many threads. Only the last close holds a lock during its calls.
  *
  * <p>A lock may protect any file, for any program of this host. So none is released or weakened
  * while the change of a killed program {@linkplain Regions#awaitFences may still arrive}.
+ *
+ * <p>The kernel derives the owner of a flock or OFD lock from the open file's address, and reuses
+ * that before RELEASE has arrived. So <b>the last close ends only the bytes that their owner has
+ * not locked through another file</b>, and a request that overlaps such a close is repeated.
  */
 final class FileLocks {
   private final Environment environment;
@@ -48,11 +52,10 @@ final class FileLocks {
 
   private volatile long handle;
 
-  /** By the kernel's number, see {@link #withOwner}. */
-  private final Map<Long, Long> flockOwners = new ConcurrentHashMap<>(2);
+  /** Held during {@link #close}. */
+  private final java.util.concurrent.locks.Lock lastClose;
 
-  /** The owner of a flock that an earlier process has taken through this file. */
-  private volatile @Nullable Long resumedOwner;
+  private volatile boolean closing;
 
   /** Has the kernel write back and drop a file's mapped pages, when a lock is taken or released. */
   interface PageRefresh {
@@ -77,6 +80,7 @@ final class FileLocks {
     this.regions = regions;
     this.table = table;
     this.pages = pages;
+    this.lastClose = environment.newLock();
   }
 
   void recordIn(LockRecords lockRecords, long ownHandle) {
@@ -86,12 +90,8 @@ final class FileLocks {
 
   /** See {@link OpenFile#resumeLock}. */
   void resume(LockRequest lock, boolean lost) {
-    if (lock.flock()) {
-      resumedOwner = lock.owner();
-    }
-
     Holder holder = new Holder(inode, lock.owner(), lock.flock());
-    if (!table.taken(holder, lock, this, nodeLease.lost().getAsLong()) || lost) {
+    if (!table.taken(holder, lock, this, nodeLease.lost().getAsLong(), List.of()) || lost) {
       table.lost(holder);
     }
     recordTaken(holder, lock);
@@ -146,6 +146,10 @@ final class FileLocks {
 
   boolean holdsAny() {
     return !state.equals(HeldLocks.State.NONE);
+  }
+
+  boolean isClosing() {
+    return closing;
   }
 
   Set<Holder> holders() {
@@ -233,18 +237,17 @@ final class FileLocks {
    *
    * @param mapped the kernel may keep pages of the file
    */
-  void lock(LockRequest asked, boolean wait, boolean mapped) {
-    LockRequest request = asked.flock() ? withOwner(asked) : asked;
-
+  void lock(LockRequest request, boolean wait, boolean mapped) {
     Holder holder = new Holder(inode, request.owner(), request.flock());
     if (request.kind() == LockRequest.Kind.UNLOCK) {
       unlock(holder, request, mapped);
       return;
     }
+    endFormerOwner(request, request::flock);
     if (state.lost() || table.isLost(holder)) {
       throw lost();
     }
-    if (table.covers(holder, request)) {
+    if (table.covers(holder, request, this)) {
       return;
     }
     if (request.flock()) {
@@ -282,11 +285,24 @@ final class FileLocks {
    * A request that meets the loss of the node's lease is repeated when the node has joined again.
    */
   private void take(Holder holder, LockRequest request, boolean wait, LongConsumer onQueued) {
-    long lostLeases;
-    do {
-      lostLeases = nodeLease.awaitJoin(environment);
-      metadata.lock(inode, message(request), wait, onQueued);
-    } while (!isKept(lostLeases) || !table.taken(holder, request, this, lostLeases));
+    boolean granted = false;
+    try {
+      while (true) {
+        long lostLeases = nodeLease.awaitJoin(environment);
+        List<FileLocks> others = table.others(holder, this);
+        metadata.lock(inode, message(request), wait, onQueued);
+        granted = true;
+        if (isKept(lostLeases) && table.taken(holder, request, this, lostLeases, others)) {
+          return;
+        }
+        endFormerOwner(request, request::flock);
+      }
+    } catch (FsException e) {
+      if (granted) {
+        releaseUnneeded(holder, request.first(), request.last());
+      }
+      throw e;
+    }
   }
 
   /** Whether the node has lost no further lease after so many. */
@@ -306,23 +322,13 @@ final class FileLocks {
     }
   }
 
-  /**
-   * The kernel derives the owner of a flock from the open file's address. It reuses that before
-   * RELEASE has ended the previous file's lock, so this file may need another number.
-   */
-  private LockRequest withOwner(LockRequest flock) {
-    Long resumed = resumedOwner;
-    long owner =
-        resumed != null ? resumed : flockOwners.computeIfAbsent(flock.owner(), this::unusedOwner);
-    return new LockRequest(owner, true, flock.kind(), flock.first(), flock.last(), flock.pid());
-  }
-
-  private long unusedOwner(long wanted) {
-    long owner = wanted;
-    while (table.meets(new Holder(inode, owner, true), 0, Long.MAX_VALUE)) {
-      owner += 1L << Integer.SIZE;
+  /** See {@link OpenFile#endFormerOwner}. */
+  void endFormerOwner(LockRequest request, BooleanSupplier ownedByFile) {
+    for (FileLocks other : table.others(new Holder(inode, request.owner(), request.flock()), this)) {
+      if (other.closing || ownedByFile.getAsBoolean()) {
+        other.closeInterruptibly();
+      }
     }
-    return owner;
   }
 
   private void unlock(Holder holder, LockRequest request, boolean mapped) {
@@ -333,6 +339,10 @@ final class FileLocks {
       pages.refresh(inode, mayLeaveStores(holder));
     }
     release(holder, request.first(), request.last());
+  }
+
+  private void releaseUnneeded(Holder holder, long first, long last) {
+    table.unneeded(holder, first, last).forEach(range -> release(holder, range.first(), range.last()));
   }
 
   private void release(Holder holder, long first, long last) {
@@ -378,29 +388,56 @@ final class FileLocks {
 
   /** close(2): all POSIX locks of the owner end, also those taken through other open files. */
   void endPosixLocks(long owner) {
-    end(new Holder(inode, owner, false));
-  }
-
-  /** The last close: the locks of flock(2) and of this open file description (OFD locks) end. */
-  void close() {
-    try {
-      table.holders(this).forEach(this::end);
-    } catch (RuntimeException e) { // nothing else would end them
-      table.holders(this).forEach(holder -> release(holder, 0, Long.MAX_VALUE));
-      throw e;
+    Holder holder = new Holder(inode, owner, false);
+    if (table.meets(holder, 0, Long.MAX_VALUE)) {
+      dropUnsavedStores(holder);
+      release(holder, 0, Long.MAX_VALUE);
     }
   }
 
   /**
-   * Ends all locks of one owner. The kernel has already tried to write back what programs changed
-   * through mappings.
+   * The last close: the locks of flock(2) and of this open file description (OFD locks) end. May be
+   * called again.
    */
-  private void end(Holder holder) {
-    if (table.meets(holder, 0, Long.MAX_VALUE)) {
-      if (mayLeaveStores(holder)) {
-        pages.refresh(inode, true);
+  void close() {
+    lastClose.lock();
+    try {
+      endAll();
+    } finally {
+      lastClose.unlock();
+    }
+  }
+
+  private void closeInterruptibly() {
+    try {
+      lastClose.lockInterruptibly();
+    } catch (InterruptedException e) {
+      throw OpenInode.interrupted(inode, e);
+    }
+    try {
+      endAll();
+    } finally {
+      lastClose.unlock();
+    }
+  }
+
+  private void endAll() {
+    closing = true;
+    List<Holder> own = table.holders(this);
+    try {
+      own.forEach(this::dropUnsavedStores);
+    } finally { // nothing else would end them
+      for (Holder holder : own) {
+        releaseUnneeded(holder, 0, Long.MAX_VALUE);
+        table.leave(holder, this);
       }
-      release(holder, 0, Long.MAX_VALUE);
+    }
+  }
+
+  /** For a close. The kernel has already tried to write back what programs have stored. */
+  private void dropUnsavedStores(Holder holder) {
+    if (mayLeaveStores(holder)) {
+      pages.refresh(inode, true);
     }
   }
 }

@@ -6,10 +6,9 @@ import io.regionfs.model.LockRanges;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,7 +43,9 @@ final class HeldLocks {
 
   private static final class Held {
     final LockRanges ranges = new LockRanges();
-    final Set<FileLocks> files = new HashSet<>();
+
+    /** The bytes locked through each file, all as shared. A closing file stays until it has left. */
+    final Map<FileLocks, LockRanges> files = new LinkedHashMap<>(2);
 
     /** How often the node had lost its lease when the first of the locks was taken. */
     final long lostLeases;
@@ -63,17 +64,19 @@ final class HeldLocks {
    * Records a lock that the service has granted.
    *
    * @param lostLeases of {@link NodeLease}, from before the request
-   * @return false if the lease was lost meanwhile: the caller has to ask for the lock again
+   * @param others of {@link #others}, from before the request
+   * @return false if the loss of the lease or a close may have ended the lock meanwhile: the caller
+   *     has to ask for it again
    */
-  synchronized boolean taken(Holder holder, LockRequest lock, FileLocks file, long lostLeases) {
-    if (lostLeases < knownLostLeases) {
+  synchronized boolean taken(Holder holder, LockRequest lock, FileLocks file, long lostLeases, List<FileLocks> others) {
+    if (lostLeases < knownLostLeases || others.stream().anyMatch(FileLocks::isClosing)) {
       return false;
     }
     Held own =
         held.computeIfAbsent(holder.inode(), key -> new HashMap<>(2))
             .computeIfAbsent(holder, key -> new Held(lostLeases));
     own.ranges.set(lock.first(), lock.last(), lock.kind() == LockRequest.Kind.EXCLUSIVE);
-    own.files.add(file);
+    own.files.computeIfAbsent(file, key -> new LockRanges()).set(lock.first(), lock.last(), false);
     file.holders().add(holder);
     judge(file);
     return true;
@@ -85,10 +88,35 @@ final class HeldLocks {
     return own != null && own.ranges.find(first, last, false) != null;
   }
 
-  /** Whether the holder has locked all these bytes already, in the same way (shared, exclusive). */
-  synchronized boolean covers(Holder holder, LockRequest lock) {
+  /** The other files through which the holder has taken locks. */
+  synchronized List<FileLocks> others(Holder holder, FileLocks file) {
     Held own = find(holder);
+    return own == null ? List.of() : own.files.keySet().stream().filter(one -> one != file).toList();
+  }
+
+  /** Those of these bytes that the holder has not locked through a file that stays open. */
+  synchronized Iterable<LockRanges.Range> unneeded(Holder holder, long first, long last) {
+    LockRanges rest = new LockRanges();
+    rest.set(first, last, false);
+    Held own = find(holder);
+    if (own != null) {
+      own.files.forEach(
+          (file, locked) -> {
+            if (!file.isClosing()) {
+              locked.all().forEach(range -> rest.clear(range.first(), range.last()));
+            }
+          });
+    }
+    return rest.all();
+  }
+
+  /** Whether the holder has locked all these bytes through this file already, in the same way. */
+  synchronized boolean covers(Holder holder, LockRequest lock, FileLocks file) {
+    Held own = find(holder);
+    LockRanges locked = own == null ? null : own.files.get(file);
     return own != null
+        && locked != null
+        && locked.covers(lock.first(), lock.last(), false)
         && own.ranges.covers(lock.first(), lock.last(), lock.kind() == LockRequest.Kind.EXCLUSIVE);
   }
 
@@ -119,18 +147,29 @@ final class HeldLocks {
       return;
     }
     own.ranges.clear(first, last);
+    own.files.values().forEach(locked -> locked.clear(first, last));
     if (own.ranges.isEmpty()) {
+      for (FileLocks file : List.copyOf(own.files.keySet())) {
+        if (!file.isClosing()) {
+          leave(holder, file);
+        }
+      }
+    }
+  }
+
+  /** The file has no lock of this holder left, and will release none. */
+  synchronized void leave(Holder holder, FileLocks file) {
+    Held own = find(holder);
+    if (own != null && own.files.remove(file) != null && own.files.isEmpty()) {
       held.computeIfPresent(
           holder.inode(),
           (inode, all) -> {
             all.remove(holder);
             return all.isEmpty() ? null : all;
           });
-      for (FileLocks file : own.files) {
-        file.holders().remove(holder);
-        judge(file);
-      }
     }
+    file.holders().remove(holder);
+    judge(file);
   }
 
   /** The holders that took locks through this file and still have them. */
@@ -160,8 +199,8 @@ final class HeldLocks {
     Held own = find(holder);
     if (own != null) {
       own.lost = true;
-      own.files.forEach(file -> file.recordLost(holder));
-      own.files.forEach(this::judge);
+      own.files.keySet().forEach(file -> file.recordLost(holder));
+      own.files.keySet().forEach(this::judge);
     }
   }
 

@@ -10,6 +10,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.restart.LockRecords;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -129,6 +130,15 @@ public interface OpenFile extends AutoCloseable {
   default void lock(LockRequest request, boolean wait) {
     throw new FsException(Errno.ENOSYS, "no locks");
   }
+
+  /**
+   * Ends the locks of closed files whose owner's number the kernel has given to this request.
+   * Otherwise {@link #lock} takes over their bytes, ahead of those who wait for them.
+   *
+   * @param ownedByFile whether the owner is this file rather than a process. Any other file with
+   *     that owner is closed then
+   */
+  default void endFormerOwner(LockRequest request, BooleanSupplier ownedByFile) {}
 
   /** Whether a {@link #lock} that does not wait will probably need no call. */
   default boolean grantsLocks() {

@@ -15,6 +15,7 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.restart.LockRecords;
 import java.time.Instant;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -250,6 +251,11 @@ final class RegionFile implements OpenFile {
   @Override
   public void lock(LockRequest request, boolean wait) {
     locks.lock(request, wait, backing() == null);
+  }
+
+  @Override
+  public void endFormerOwner(LockRequest request, BooleanSupplier ownedByFile) {
+    locks.endFormerOwner(request, ownedByFile);
   }
 
   @Override

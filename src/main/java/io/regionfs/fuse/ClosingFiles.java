@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -31,9 +30,6 @@ final class ClosingFiles {
 
   /** By inode and handle. The inner maps are replaced, never changed. */
   private final Map<InodeId, Map<Long, Closing>> byInode = new ConcurrentHashMap<>();
-
-  /** By handle: the owner of the latest request of fcntl(2). */
-  private final Map<Long, Long> owners = new ConcurrentHashMap<>();
 
   private static final class Closing {
     final CountDownLatch released = new CountDownLatch(1);
@@ -70,23 +66,11 @@ final class ClosingFiles {
         });
   }
 
-  /**
-   * Called before a lock of fcntl(2) is taken. The kernel reuses the owner of a closed file's OFD
-   * locks at once, and that file's RELEASE would end the new lock too.
-   */
-  void awaitPreviousOwner(InodeId inode, long handle, long owner) {
-    owners.put(handle, owner);
-    long latest = System.nanoTime() + grace.toNanos();
-    for (Map.Entry<Long, Closing> other : byInode.getOrDefault(inode, Map.of()).entrySet()) {
-      if (other.getKey() != handle && Objects.equals(owners.get(other.getKey()), owner)) {
-        boolean unused = awaitRelease(other.getValue(), latest);
-      }
-    }
+  boolean hasAny(InodeId inode) {
+    return byInode.containsKey(inode);
   }
 
   void onReleased(InodeId inode, long handle) {
-    owners.remove(handle);
-
     byInode.computeIfPresent(
         inode,
         (key, known) -> {

@@ -155,8 +155,9 @@ final class LockHandlers {
 
   private LockRequest wanted(Request in) {
     LockRequest wanted = request(in);
-    if (!wanted.flock() && wanted.kind() != Kind.UNLOCK) {
-      closing.awaitPreviousOwner(in.node(), in.int64(Handle.HANDLE), wanted.owner());
+    if (!wanted.flock() && wanted.kind() != Kind.UNLOCK && closing.hasAny(in.node())) {
+      // The request does not say whether it is for an OFD lock.
+      files.file(in).endFormerOwner(wanted, () -> SystemCall.onceAsleep(in.thread()).setsOfdLock());
     }
     return wanted;
   }

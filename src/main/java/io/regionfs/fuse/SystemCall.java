@@ -41,6 +41,9 @@ record SystemCall(long number, long first, long second, long third, int renameFl
 
   private static final int NONE = Integer.MIN_VALUE;
   private static final int RENAMEAT2 = Architecture.choose(316, 276);
+  private static final int FCNTL = Architecture.choose(72, 25);
+  private static final int F_OFD_SETLK = 37;
+  private static final int F_OFD_SETLKW = 38;
   private static final int BIND = Architecture.choose(49, 200);
 
   private static final Set<Long> RENAMES =
@@ -147,6 +150,10 @@ record SystemCall(long number, long first, long second, long third, int renameFl
   /** Whether the call says what the thread does. A worker of io_uring shows its creator's. */
   boolean isKnown() {
     return number >= 0 && number != IO_URING_ENTER;
+  }
+
+  boolean setsOfdLock() {
+    return number == FCNTL && (second == F_OFD_SETLK || second == F_OFD_SETLKW);
   }
 
   boolean isRename() {

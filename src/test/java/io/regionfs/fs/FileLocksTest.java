@@ -122,6 +122,42 @@ class FileLocksTest {
     assertThat(isFree()).isTrue();
   }
 
+  @Test
+  void aLateReleaseEndsOnlyTheBytesThatTheNextFileHasNotLocked() {
+    try (OpenFile closed = one.open(inode, O_RDWR, Files.CALLER)) {
+      closed.lock(posix(1, Kind.EXCLUSIVE, 0, 29), false);
+      here.lock(posix(1, Kind.EXCLUSIVE, 10, 19), false);
+    }
+    assertThat(there.conflicting(posix(7, Kind.SHARED, 0, END)))
+        .isEqualTo(new LockRequest(1, false, Kind.EXCLUSIVE, 10, 19, 0));
+    here.close();
+    assertThat(isFree()).isTrue();
+  }
+
+  @Test
+  void aGrantThatALateReleaseHasEndedIsAskedForAgain() {
+    OpenFile closed = one.open(inode, O_RDWR, Files.CALLER);
+    closed.lock(posix(1, Kind.EXCLUSIVE, 0, 9), false);
+    watched.trap.set(new Trap("lock", true, closed::close));
+
+    here.lock(posix(1, Kind.EXCLUSIVE, 0, 19), false);
+
+    assertThat(watched.trap).hasValue(null);
+    assertThat(there.conflicting(posix(7, Kind.SHARED, 0, 0))).isNotNull();
+  }
+
+  @Test
+  void aRequestThatProvesACloseEndsItsLocksAtOnce() {
+    LockRequest request = posix(1, Kind.EXCLUSIVE, 0, 9);
+    try (OpenFile closed = one.open(inode, O_RDWR, Files.CALLER)) {
+      closed.lock(request, false);
+      here.endFormerOwner(request, () -> true);
+      assertThat(isFree()).isTrue();
+      here.lock(request, false);
+    }
+    assertThat(isFree()).isFalse();
+  }
+
   /** As POSIX has it: whichever descriptor of the file the process closes. */
   @Test
   void aCloseEndsThePosixLocksOfItsOwnerAlone() {
