@@ -282,52 +282,40 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
     }
   }
 
-  /**
-   * Returns when the closes of new files are committed, or left to {@link CloseQueue}'s retries.
-   */
+  /** Returns when all closes are committed, or left to {@link CloseQueue}'s retries. */
   void sendAll() {
-    List<Waiting> underWay;
-    List<Waiting> rest;
-    synchronized (this) {
-      underWay = sending.stream().filter(close -> !close.reopened).toList();
-      underWay.forEach(close -> close.due = environment.nanos());
-      rest = take(close -> !close.reopened, MOST);
-    }
-    send(rest);
     try {
-      await(underWay);
-
+      sendNow(close -> true);
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "interrupted while files were being closed", e);
     }
   }
 
-  /** Closes the written files whose leases have ended: they may have lost their names. */
-  void sendChanged() {
-    send(take(close -> close.file.atHome() && !metadata.isHeld(close.inode.id()), MOST));
-  }
-
-  /** Ends the write session of a file that has lost a name, or waits until the timer has. */
-  void sendRemoved(InodeId file) {
-    long now = environment.nanos();
-    Predicate<Waiting> ofFile = close -> close.file.atHome() && close.inode.id().equals(file);
-
-    List<Waiting> underWay;
-    List<Waiting> rest;
-    synchronized (this) {
-      underWay = sending.stream().filter(ofFile).filter(close -> close.due - now <= 0).toList();
-      rest = take(ofFile, MOST);
-    }
-    send(rest);
+  /**
+   * Ends the write session of a file that has lost a name, so that its memory is free.
+   *
+   * @param file null if it is not known. It is one of those whose leases have ended
+   */
+  void sendRemoved(@Nullable InodeId file) {
+    Predicate<InodeId> removed = file != null ? file::equals : id -> !metadata.isHeld(id);
     try {
-      await(underWay);
+      sendNow(close -> close.file.atHome() && removed.test(close.inode.id()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the removal itself has succeeded
     }
   }
 
-  private void await(List<Waiting> closes) throws InterruptedException {
-    for (Waiting close : closes) {
+  /** Also waits for those that other threads are sending. */
+  private void sendNow(Predicate<Waiting> wanted) throws InterruptedException {
+    List<Waiting> underWay;
+    List<Waiting> rest;
+    synchronized (this) {
+      underWay = sending.stream().filter(wanted).toList();
+      underWay.forEach(close -> close.due = environment.nanos());
+      rest = take(wanted, MOST);
+    }
+    send(rest);
+    for (Waiting close : underWay) {
       environment.await(close.sent);
     }
   }

@@ -281,11 +281,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   public void unlink(InodeId parent, Name name) {
     InodeId removed = metadata.cachedChild(parent, name);
     inodes.drop(metadata.unlink(parent, name));
-    if (removed != null) {
-      inodes.deferredCloses().sendRemoved(removed); // so that memory and quota are free
-    } else {
-      inodes.deferredCloses().sendChanged();
-    }
+    inodes.deferredCloses().sendRemoved(removed);
   }
 
   @Override

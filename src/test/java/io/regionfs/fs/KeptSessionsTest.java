@@ -132,6 +132,20 @@ class KeptSessionsTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aSyncedFileKeepsItsSizeWhenItsHomeIsLost(boolean inTurn) {
+    rewriteInTurn(inTurn ? new NodeHost[] {home, writer} : new NodeHost[] {writer});
+    rewrite(writer, "x".repeat(100));
+
+    writer.files().sync();
+    home.kill();
+    home.loseMemory();
+    cluster.awaitLeaseEnd(home);
+
+    assertThat(files(writer).size(file)).isEqualTo(100);
+  }
+
   @Test
   void theLossOfTheWriterLosesNothing() {
     rewriteInTurn(writer);
