@@ -6,6 +6,7 @@ import io.regionfs.meta.Metadata.Closing;
 import io.regionfs.meta.Metadata.Removal;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
@@ -50,16 +51,20 @@ final class CloseQueue implements AutoCloseable {
     this.workers = new Workers(environment, "regionfs-closing", 2);
   }
 
-  /** Tells the home that an inode has no names and no opens left. */
+  /** Tells the hosts of its parts that an inode has no names and no opens left. */
   void drop(Removal removal) {
     InodeId dead = removal.dead();
-    if (dead == null) {
-      return;
+    if (dead != null) {
+      drop(dead, removal.home());
+      removal.otherPrimaries().forEach(host -> drop(dead, host));
     }
+  }
+
+  private void drop(InodeId dead, NodeId host) {
     try {
-      regions.drop(dead, removal.home());
+      regions.drop(dead, host);
     } catch (FsException e) {
-      LOG.debug("{} will hear of dead inode {} later: {}", removal.home(), dead, e.getMessage());
+      LOG.debug("{} will hear of dead inode {} later: {}", host, dead, e.getMessage());
     }
   }
 

@@ -458,9 +458,10 @@ public interface Metadata extends AutoCloseable {
    *
    * @param dead an inode that has no name any more and that nobody has open, so its home may free
    *     the memory; null: there is none
+   * @param otherPrimaries of the file's further parts, which are free too
    */
-  record Removal(@Nullable InodeId dead, NodeId home) {
-    public static final Removal NOTHING = new Removal(null, NodeId.NONE);
+  record Removal(@Nullable InodeId dead, NodeId home, List<NodeId> otherPrimaries) {
+    public static final Removal NOTHING = new Removal(null, NodeId.NONE, List.of());
   }
 
   /**

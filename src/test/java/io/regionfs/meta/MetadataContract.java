@@ -267,7 +267,7 @@ public abstract class MetadataContract {
     refused(Errno.ENOENT, () -> a.metadata.lookup(top, Name.of("x")));
     InodeId other = make("other").inode();
     assertThat(a.metadata.rename(d, Name.of("z"), top, Name.of("other"), 0))
-        .isEqualTo(new Metadata.Removal(other, a.id()));
+        .isEqualTo(new Metadata.Removal(other, a.id(), List.of()));
     refused(Errno.EEXIST, () -> a.metadata.rename(d, Name.of("y"), top, Name.of("other"), 1));
     refused(Errno.ENOTEMPTY, () -> a.metadata.rmdir(top, Name.of("d")));
     a.metadata.unlink(d, Name.of("y"));
@@ -438,10 +438,10 @@ public abstract class MetadataContract {
     assertThat(
             a.metadata.closeAll(
                 List.of(new Metadata.Closing(x, null), new Metadata.Closing(y, null))))
-        .containsExactly(new Metadata.Removal(x, a.id()));
+        .containsExactly(new Metadata.Removal(x, a.id(), List.of()));
     refused(Errno.ENOENT, () -> a.metadata.attributes(x));
     assertThat(a.metadata.closeAll(List.of(new Metadata.Closing(x, null)))).isEmpty();
-    assertThat(b.metadata.unlink(top, Name.of("y"))).isEqualTo(new Metadata.Removal(y, a.id()));
+    assertThat(b.metadata.unlink(top, Name.of("y"))).isEqualTo(new Metadata.Removal(y, a.id(), List.of()));
   }
 
   @Test
@@ -454,7 +454,7 @@ public abstract class MetadataContract {
     a.metadata.closeWrite(x, new RegionStat(1, 4096, THEN, THEN));
     assertThat(a.metadata.close(x, null)).isEqualTo(Metadata.Closed.DONE);
     assertThat(b.metadata.attributes(x).size()).isEqualTo(1);
-    assertThat(b.metadata.close(x, null).removal()).isEqualTo(new Metadata.Removal(x, a.id()));
+    assertThat(b.metadata.close(x, null).removal()).isEqualTo(new Metadata.Removal(x, a.id(), List.of()));
     refused(Errno.ENOENT, () -> a.metadata.attributes(x));
   }
 

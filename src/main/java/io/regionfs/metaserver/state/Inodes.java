@@ -378,10 +378,14 @@ public final class Inodes {
     if (inode.home() == 0) {
       return Removal.getDefaultInstance();
     }
+    Removal.Builder removal = Removal.newBuilder().setDeadInode(inode.id).setHome(inode.home());
     for (ReplicaSet part : inode.layout().parts()) {
       part.hosts().forEach(host -> addDead(host.value(), inode.id));
+      if (part.primary().value() != inode.home()) {
+        removal.addOtherPrimaries(part.primary().value());
+      }
     }
-    return Removal.newBuilder().setDeadInode(inode.id).setHome(inode.home()).build();
+    return removal.build();
   }
 
   void addDead(int home, long id) {

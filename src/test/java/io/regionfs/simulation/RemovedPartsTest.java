@@ -1,0 +1,32 @@
+package io.regionfs.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.InodeId;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A file that spans hosts is removed. */
+class RemovedPartsTest extends WorstMoments {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void allHostsFreeTheirPartsAtOnce(boolean whileOpen) {
+    Program program = new Program(start(3).get(0));
+    InodeId top = directory(program.node, "stripe", "3x64K");
+    try (OpenFile open = open(program.node, makeFile(program.node, top))) {
+      for (long stripe = 0; stripe < 3; stripe++) {
+        program.write(open, stripe << 16, 8, 1, false);
+      }
+      assertThat(cluster.nodes).allMatch(host -> host.lent().usedBytes() > 0);
+      if (whileOpen) {
+        program.node.files().unlink(top, NAME);
+      }
+    }
+    if (!whileOpen) {
+      program.node.files().unlink(top, NAME);
+    }
+
+    assertThat(cluster.nodes).allMatch(host -> host.lent().usedBytes() == 0);
+  }
+}
