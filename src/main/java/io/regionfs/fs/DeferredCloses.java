@@ -16,6 +16,7 @@ import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import io.regionfs.verbs.Batch;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -28,12 +29,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Holds back closes that come in a series, so that they cost no commit of their own. The {@link
- * Holding} of the file has to allow it. A close waits for {@link #DELAY} at most:
+ * Holding} of the file has to allow it. A close waits for {@link #DELAY}:
  *
  * <ul>
  *   <li>That of a new file, or of a small removed one, goes with the node's next change of a name,
  *       or else together with others.
  *   <li>The write session of a file that is opened again and again stays for the next open.
+ *       It stays longer while other hosts go on writing, because their closes commit the size.
  * </ul>
  *
  * <p>Meanwhile every host gets size and times from the home, as if the file were open. Thread-safe;
@@ -42,6 +44,9 @@ import org.jspecify.annotations.Nullable;
 final class DeferredCloses implements WaitingCloses, AutoCloseable {
   /** Short, because other hosts read the file without their page cache meanwhile. */
   private static final Duration DELAY = Duration.ofMillis(200);
+
+  /** A host that has stopped writing must not cost the remaining writer its cache for ever. */
+  private static final int MOST_POSTPONED = 25;
 
   /** Further closes wait for the service, so that the table cannot grow while it is away. */
   private static final int MOST = 2_000;
@@ -85,6 +90,10 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
     Attributes file;
     boolean reopened;
     long due;
+    int postponed;
+
+    /** A thread waits for {@link #sent}. */
+    boolean awaited;
 
     Waiting(OpenInode inode, Attributes file) {
       this.inode = inode;
@@ -136,15 +145,22 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
     int least = reopened && !held.othersWrite() ? LONG_SERIES : 2;
     boolean inSeries =
         extendSeries(reopened ? inode.id() : OTHER_FILES, inode.openedAt(), now) >= least;
-    if (!waiting.containsKey(inode) && (!inSeries || waiting.size() + sending.size() >= MOST)) {
+    boolean worthIt = inSeries || (reopened && isShared(held));
+    if (!waiting.containsKey(inode) && (!worthIt || waiting.size() + sending.size() >= MOST)) {
       return false;
     }
     Waiting close = waiting.computeIfAbsent(inode, key -> new Waiting(inode, held.file()));
     close.file = held.file();
     close.reopened = reopened;
+    close.postponed = 0;
     close.due = now + DELAY.toNanos();
     timer.runWithin(DELAY);
     return true;
+  }
+
+  /** Such a file stays at home anyway, and would not look empty after the loss of its home. */
+  private static boolean isShared(Holding held) {
+    return held.othersWrite() && held.file().size() > 0;
   }
 
   /** Only the pauses count, not how long programs keep a file open or wait for it. */
@@ -242,7 +258,7 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
 
   /** The command has not carried it out. */
   private synchronized void putBack(Waiting close) {
-    if (close.due - environment.nanos() > 0 && waiting.putIfAbsent(close.inode, close) == null) {
+    if (!close.awaited && close.due - environment.nanos() > 0 && waiting.putIfAbsent(close.inode, close) == null) {
       sending.remove(close);
       timer.runWithin(Duration.ofNanos(Math.max(0, close.due - environment.nanos())));
     } else {
@@ -265,11 +281,43 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
       NodeId asked = close.file.atHome() ? close.file.home() : self;
       byHome.computeIfAbsent(asked, home -> new ArrayList<>()).add(close);
     }
-    byHome.values().forEach(some -> workers.executeUnlessClosed(() -> send(some)));
+    byHome.values().forEach(some -> workers.executeUnlessClosed(() -> sendUnused(some)));
     waiting.values().stream()
         .mapToLong(close -> close.due - now)
         .min()
         .ifPresent(left -> timer.runWithin(Duration.ofNanos(left)));
+  }
+
+  private void sendUnused(List<Waiting> due) {
+    List<Waiting> unused = new ArrayList<>(due);
+    try {
+      unused.removeIf(close -> close.reopened && isWrittenByOthers(close.inode) && postpone(close));
+    } finally {
+      send(unused);
+    }
+  }
+
+  /** This host's last write is older than {@link #DELAY}. A time far ahead proves nothing. */
+  private boolean isWrittenByOthers(OpenInode inode) {
+    Instant since = environment.timeOfDay().minus(DELAY);
+    try {
+      Holding held = metadata.holding(inode.id());
+      Instant written = held != null && held.keepsSession() && isShared(held) ? inode.modifiedAtHome() : null;
+      return written != null && written.isAfter(since) && written.isBefore(environment.timeOfDay().plus(DELAY));
+    } catch (FsException e) {
+      return false; // the close will meet this failure, too
+    }
+  }
+
+  private synchronized boolean postpone(Waiting close) {
+    if (close.awaited || ++close.postponed > MOST_POSTPONED) {
+      return false;
+    }
+    sending.remove(close);
+    close.due = environment.nanos() + DELAY.toNanos();
+    waiting.putIfAbsent(close.inode, close);
+    timer.runWithin(DELAY);
+    return true;
   }
 
   private void send(List<Waiting> closes) {
@@ -311,7 +359,7 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
     List<Waiting> rest;
     synchronized (this) {
       underWay = sending.stream().filter(wanted).toList();
-      underWay.forEach(close -> close.due = environment.nanos());
+      underWay.forEach(close -> close.awaited = true);
       rest = take(wanted, MOST);
     }
     send(rest);

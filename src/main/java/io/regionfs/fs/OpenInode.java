@@ -15,6 +15,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.threads.Environment;
+import java.time.Instant;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
@@ -203,6 +204,17 @@ final class OpenInode {
     lock.lock();
     try {
       return writes == 0 && atService.isInSession();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The modification time; null if the region is not attached, or a local open can write. */
+  @Nullable Instant modifiedAtHome() {
+    lock.lock();
+    try {
+      Region attached = region.region();
+      return attached == null || writes > 0 ? null : attached.stat().mtime();
     } finally {
       lock.unlock();
     }

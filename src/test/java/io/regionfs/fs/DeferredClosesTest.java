@@ -101,6 +101,7 @@ class DeferredClosesTest {
       }
     }
     maker.files().sync();
+    other.files().sync();
     Attributes committed = add("dirsync").metadata().attributes(inode);
     assertThat(committed.size()).isEqualTo(5);
     assertThat(committed.atHome()).isFalse();

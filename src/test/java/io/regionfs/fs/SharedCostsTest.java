@@ -117,20 +117,38 @@ class SharedCostsTest {
     cluster.addAll(hosts, 64 << 20);
     InodeId counter = host(0).make("counter", "");
 
-    int commits =
-        commitsOf(
-            i -> {
-              try (OpenFile file = host(i).open(host(i).lookup("counter").inode(), O_RDWR)) {
-                file.lock(
-                    new LockRequest(1, flock, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 42),
-                    true);
-                host(i).write(file, host(i).size(counter), "x");
-                file.flush(1);
-              }
-            });
+    int commits = commitsOf(i -> count(host(i), flock));
 
     assertThat(commits).isLessThanOrEqualTo(100);
     assertThat(host(1).fs.attributes(counter)).matches(one -> !one.atHome() && one.size() == STEPS);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {2, 8})
+  void slowHostsCostNoCommitsWhileTheFileIsBusy(int hosts) {
+    cluster.addAll(hosts, 64 << 20);
+    InodeId counter = host(0).make("counter", "");
+    count(host(0), true);
+    int before = cluster.consensus.log().size();
+
+    cluster.inParallel(IntStream.range(0, hosts).<Runnable>mapToObj(i -> () -> count(host(i), true)).toList());
+    for (int i = 1 + hosts; i < STEPS; i++) {
+      count(host(i), true);
+      cluster.pass(Duration.ofMillis(300 / hosts));
+    }
+    cluster.pass(Duration.ofSeconds(5));
+
+    assertThat(cluster.consensus.log().size() - before).isLessThanOrEqualTo(100);
+    assertThat(host(1).fs.attributes(counter)).matches(one -> !one.atHome() && one.size() == STEPS);
+  }
+
+  private static void count(Files host, boolean flock) {
+    InodeId counter = host.lookup("counter").inode();
+    try (OpenFile file = host.open(counter, O_RDWR)) {
+      file.lock(new LockRequest(1, flock, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 42), true);
+      host.write(file, host.size(counter), "x");
+      file.flush(1);
+    }
   }
 
   @ParameterizedTest
