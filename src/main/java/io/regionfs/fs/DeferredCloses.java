@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>That of a new file, or of a small removed one, goes with the node's next change of a name,
  *       or else together with others.
- *   <li>The write session of a file that is opened again and again stays for the next open.
- *       It stays longer while other hosts go on writing, because their closes commit the size.
+ *   <li>The write session of a file that is opened again and again stays for the next open. It
+ *       stays longer while other hosts go on writing, because their closes commit the size.
  * </ul>
  *
  * <p>Meanwhile every host gets size and times from the home, as if the file were open. Thread-safe;
@@ -258,7 +258,9 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
 
   /** The command has not carried it out. */
   private synchronized void putBack(Waiting close) {
-    if (!close.awaited && close.due - environment.nanos() > 0 && waiting.putIfAbsent(close.inode, close) == null) {
+    if (!close.awaited
+        && close.due - environment.nanos() > 0
+        && waiting.putIfAbsent(close.inode, close) == null) {
       sending.remove(close);
       timer.runWithin(Duration.ofNanos(Math.max(0, close.due - environment.nanos())));
     } else {
@@ -302,8 +304,11 @@ final class DeferredCloses implements WaitingCloses, AutoCloseable {
     Instant since = environment.timeOfDay().minus(DELAY);
     try {
       Holding held = metadata.holding(inode.id());
-      Instant written = held != null && held.keepsSession() && isShared(held) ? inode.modifiedAtHome() : null;
-      return written != null && written.isAfter(since) && written.isBefore(environment.timeOfDay().plus(DELAY));
+      Instant written =
+          held != null && held.keepsSession() && isShared(held) ? inode.modifiedAtHome() : null;
+      return written != null
+          && written.isAfter(since)
+          && written.isBefore(environment.timeOfDay().plus(DELAY));
     } catch (FsException e) {
       return false; // the close will meet this failure, too
     }

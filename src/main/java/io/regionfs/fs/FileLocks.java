@@ -324,7 +324,8 @@ final class FileLocks {
 
   /** See {@link OpenFile#endFormerOwner}. */
   void endFormerOwner(LockRequest request, BooleanSupplier ownedByFile) {
-    for (FileLocks other : table.others(new Holder(inode, request.owner(), request.flock()), this)) {
+    for (FileLocks other :
+        table.others(new Holder(inode, request.owner(), request.flock()), this)) {
       if (other.closing || ownedByFile.getAsBoolean()) {
         other.closeInterruptibly();
       }
@@ -342,7 +343,9 @@ final class FileLocks {
   }
 
   private void releaseUnneeded(Holder holder, long first, long last) {
-    table.unneeded(holder, first, last).forEach(range -> release(holder, range.first(), range.last()));
+    table
+        .unneeded(holder, first, last)
+        .forEach(range -> release(holder, range.first(), range.last()));
   }
 
   private void release(Holder holder, long first, long last) {

@@ -219,6 +219,11 @@ public interface FileSystem {
    */
   long leasedNanos(InodeId inode);
 
+  /** Whether this node has a lease on the file, if only one under which other hosts write it. */
+  default boolean isHeld(InodeId file) {
+    return false;
+  }
+
   /**
    * Whether the attributes that an open file had last show an earlier size, because its home is
    * lost. They let the file be listed and removed, but no read may end at that size. Such a file

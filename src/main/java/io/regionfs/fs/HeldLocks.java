@@ -44,7 +44,9 @@ final class HeldLocks {
   private static final class Held {
     final LockRanges ranges = new LockRanges();
 
-    /** The bytes locked through each file, all as shared. A closing file stays until it has left. */
+    /**
+     * The bytes locked through each file, all as shared. A closing file stays until it has left.
+     */
     final Map<FileLocks, LockRanges> files = new LinkedHashMap<>(2);
 
     /** How often the node had lost its lease when the first of the locks was taken. */
@@ -68,7 +70,8 @@ final class HeldLocks {
    * @return false if the loss of the lease or a close may have ended the lock meanwhile: the caller
    *     has to ask for it again
    */
-  synchronized boolean taken(Holder holder, LockRequest lock, FileLocks file, long lostLeases, List<FileLocks> others) {
+  synchronized boolean taken(
+      Holder holder, LockRequest lock, FileLocks file, long lostLeases, List<FileLocks> others) {
     if (lostLeases < knownLostLeases || others.stream().anyMatch(FileLocks::isClosing)) {
       return false;
     }
@@ -91,7 +94,9 @@ final class HeldLocks {
   /** The other files through which the holder has taken locks. */
   synchronized List<FileLocks> others(Holder holder, FileLocks file) {
     Held own = find(holder);
-    return own == null ? List.of() : own.files.keySet().stream().filter(one -> one != file).toList();
+    return own == null
+        ? List.of()
+        : own.files.keySet().stream().filter(one -> one != file).toList();
   }
 
   /** Those of these bytes that the holder has not locked through a file that stays open. */

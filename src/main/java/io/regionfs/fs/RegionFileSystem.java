@@ -635,6 +635,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @Override
+  public boolean isHeld(InodeId file) {
+    return metadata.isHeld(file);
+  }
+
+  @Override
   public void onBehalfOf(Caller caller, Runnable request) {
     metadata.onBehalfOf(new RequestingProgram(caller), request);
   }

@@ -303,7 +303,10 @@ public final class Messages {
   public static Metadata.Removal removal(io.regionfs.proto.Removal message) {
     return message.getDeadInode() == 0
         ? Metadata.Removal.NOTHING
-        : new Metadata.Removal(new InodeId(message.getDeadInode()), new NodeId(message.getHome()), message.getOtherPrimariesList().stream().map(NodeId::new).toList());
+        : new Metadata.Removal(
+            new InodeId(message.getDeadInode()),
+            new NodeId(message.getHome()),
+            message.getOtherPrimariesList().stream().map(NodeId::new).toList());
   }
 
   static Metadata.DirectoryPage page(io.regionfs.proto.DirectoryPage message) {

@@ -131,7 +131,8 @@ class SharedCostsTest {
     count(host(0), true);
     int before = cluster.consensus.log().size();
 
-    cluster.inParallel(IntStream.range(0, hosts).<Runnable>mapToObj(i -> () -> count(host(i), true)).toList());
+    cluster.inParallel(
+        IntStream.range(0, hosts).<Runnable>mapToObj(i -> () -> count(host(i), true)).toList());
     for (int i = 1 + hosts; i < STEPS; i++) {
       count(host(i), true);
       cluster.pass(Duration.ofMillis(300 / hosts));

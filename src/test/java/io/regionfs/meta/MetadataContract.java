@@ -441,7 +441,8 @@ public abstract class MetadataContract {
         .containsExactly(new Metadata.Removal(x, a.id(), List.of()));
     refused(Errno.ENOENT, () -> a.metadata.attributes(x));
     assertThat(a.metadata.closeAll(List.of(new Metadata.Closing(x, null)))).isEmpty();
-    assertThat(b.metadata.unlink(top, Name.of("y"))).isEqualTo(new Metadata.Removal(y, a.id(), List.of()));
+    assertThat(b.metadata.unlink(top, Name.of("y")))
+        .isEqualTo(new Metadata.Removal(y, a.id(), List.of()));
   }
 
   @Test
@@ -454,7 +455,8 @@ public abstract class MetadataContract {
     a.metadata.closeWrite(x, new RegionStat(1, 4096, THEN, THEN));
     assertThat(a.metadata.close(x, null)).isEqualTo(Metadata.Closed.DONE);
     assertThat(b.metadata.attributes(x).size()).isEqualTo(1);
-    assertThat(b.metadata.close(x, null).removal()).isEqualTo(new Metadata.Removal(x, a.id(), List.of()));
+    assertThat(b.metadata.close(x, null).removal())
+        .isEqualTo(new Metadata.Removal(x, a.id(), List.of()));
     refused(Errno.ENOENT, () -> a.metadata.attributes(x));
   }
 

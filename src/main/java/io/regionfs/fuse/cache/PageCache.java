@@ -255,7 +255,7 @@ public final class PageCache {
     /** Null without a lease. A writer gets one by asking, if it is the only one. */
     private @Nullable Attributes leasedAttributes() {
       Attributes found =
-          write || fileSystem.leasedNanos(state.inode) > 0
+          (write && !fileSystem.isHeld(state.inode)) || fileSystem.leasedNanos(state.inode) > 0
               ? fileSystem.attributes(state.inode)
               : null;
       return fileSystem.leasedNanos(state.inode) > 0 ? found : null;
