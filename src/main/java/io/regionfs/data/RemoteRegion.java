@@ -29,7 +29,6 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.TransferException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Optional;
 import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
@@ -244,14 +243,7 @@ final class RemoteRegion implements Region {
       return;
     }
     Local local = new Local(buffer.address(), buffer.key());
-    Optional<Integer> told =
-        isDirectPrimary() && ShortReads.isShort(sizeWordSeen(), offset, wanted)
-            ? untilDone(transfer -> ShortReads.read(transfer, offset, wanted, buffer.address()))
-            : Optional.empty();
-    int count =
-        told.isPresent()
-            ? told.get()
-            : untilRead(transfer -> RemoteReader.read(transfer, offset, offset + wanted, local));
+    int count = untilRead(transfer -> RemoteReader.read(transfer, offset, offset + wanted, local));
     if (access.leases() != null) {
       access.leases().settle(this, offset, offset + count);
     }
@@ -370,16 +362,6 @@ final class RemoteRegion implements Region {
 
   @Override
   public RegionStat stat() {
-    return isDirectPrimary()
-        ? untilDone(ShortReads::stat).orElseGet(this::statInSlot)
-        : statInSlot();
-  }
-
-  private boolean isDirectPrimary() {
-    return target.copy() == 0 && isPassedThroughAtHome();
-  }
-
-  private RegionStat statInSlot() {
     return untilRead(
         transfer -> {
           long word = transfer.refresh();

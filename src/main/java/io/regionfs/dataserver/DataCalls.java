@@ -173,9 +173,6 @@ final class DataCalls {
         return HomeReplies.DONE;
       }
       case STAT -> {
-        if (call.hasShortRead()) {
-          return HomeReplies.stat(findAsHome(call), inode, call.getShortRead());
-        }
         return call.getMaybeUnwritten() && memory.wasNeverWritten(inode)
             ? HomeReplies.UNWRITTEN
             : HomeReplies.stat(findAsHome(call), inode);

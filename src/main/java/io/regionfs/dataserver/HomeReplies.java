@@ -1,10 +1,6 @@
 package io.regionfs.dataserver;
 
 import com.google.errorprone.annotations.CheckReturnValue;
-import com.google.protobuf.UnsafeByteOperations;
-import io.regionfs.data.OffsetChecks;
-import io.regionfs.data.ShortReads;
-import io.regionfs.data.Slot;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -25,7 +21,6 @@ import io.regionfs.proto.NotPrimary;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.RegionReport;
 import io.regionfs.proto.Reply;
-import io.regionfs.proto.ShortRead;
 import io.regionfs.proto.SizeSwap;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.proto.WriteLease;
@@ -104,27 +99,9 @@ final class HomeReplies {
   }
 
   static Reply stat(LentRegion region, InodeId inode) {
-    return reply(statOf(region, inode));
-  }
-
-  static Reply stat(LentRegion region, InodeId inode, ShortRead read) {
-    OffsetChecks.checkOffset(read.getOffset());
-    OffsetChecks.checkOffset(read.getLength());
-    HomeReply.Builder answer = statOf(region, inode); // first, because it updates the size
-    long word = region.slot().sizeWord().get();
-    byte[] bytes = region.copyIfDirect(read.getOffset(), read.getLength(), ShortReads.MOST_BYTES);
-    if (bytes != null && region.slot().state() == Slot.ALONE) {
-      answer
-          .getShortReadBuilder()
-          .setSizeWord(word)
-          .setData(UnsafeByteOperations.unsafeWrap(bytes));
-    }
-    return reply(answer);
-  }
-
-  private static HomeReply.Builder statOf(LentRegion region, InodeId inode) {
     boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
-    return HomeReply.newBuilder().setDirect(direct).setStat(Messages.settle(inode, region.stat()));
+    return reply(
+        HomeReply.newBuilder().setDirect(direct).setStat(Messages.settle(inode, region.stat())));
   }
 
   static Reply cache(CacheReply answer) {

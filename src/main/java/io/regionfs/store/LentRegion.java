@@ -227,22 +227,6 @@ public final class LentRegion {
     }
   }
 
-  /** A range of a direct region, up to its end. Null if that is more than {@code most} bytes. */
-  public byte @Nullable [] copyIfDirect(long offset, int length, int most) {
-    if (!lock.sharedIfAlive()) {
-      return null;
-    }
-    try {
-      PassthroughMode direct = lentSlot.direct();
-      long bytes = Math.max(0, Math.min(length, slot.size() - offset));
-      return direct == null || bytes > most || lock.refusesEverything() || !changes.mayBeRead()
-          ? null
-          : direct.copy(offset, (int) bytes);
-    } finally {
-      lock.unlockShared();
-    }
-  }
-
   public void write(long offset, long length, MemoryBytes.Source source) {
     if (offset == 0
         && length <= UNMAPPED_BYTES

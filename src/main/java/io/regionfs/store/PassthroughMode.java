@@ -276,21 +276,6 @@ final class PassthroughMode {
     return file.read(offset, length, target);
   }
 
-  /** As {@link #read}, into the heap. */
-  byte[] copy(long offset, int length) {
-    if (length == 0) {
-      return new byte[0];
-    }
-    long buffer = Memory.allocate(length);
-    try {
-      byte[] bytes = new byte[file.read(offset, length, buffer)];
-      Memory.get(buffer, bytes, 0, bytes.length);
-      return bytes;
-    } finally {
-      Memory.free(buffer);
-    }
-  }
-
   /** The caller holds the shared lock. */
   void write(long offset, long length, MemoryBytes.Source source) {
     if (isKnown(offset, offset + length)) {
