@@ -370,6 +370,9 @@ public final class PageCache {
     /** The thread is about to take or release a lock. */
     public void locking(int thread) {
       state.usedBy(thread);
+      if (!write) {
+        boolean unused = isCurrent(); // the lock need not drop what the open has dropped
+      }
     }
 
     public void close() {
