@@ -2,6 +2,7 @@ package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.CachedAt;
@@ -30,6 +31,7 @@ import org.slf4j.LoggerFactory;
  * a piece:  awaited   -> under way  somebody needs it, or a stream claims it
  *           under way -> present    its {@link Upstream} has delivered it
  *           under way -> awaited    that has failed; all who wait for it get the failure
+ *           under way -> evicted    the same, if a part of the file may be lost
  * </pre>
  *
  * <p>The fetch ends when no piece is under way, and the replica is whole, evicted or idle.
@@ -236,6 +238,8 @@ final class Fetch {
     }
     if (failure != null && replica.file().hasOrigin()) {
       replica.evictIfEmpty();
+    } else if (failure instanceof FsException e && mayBePartlyLost(replica.file(), e)) {
+      replica.giveUp(piece, e);
     }
     if (replica.isWhole() || replica.isEvicted()) {
       endIfIdle(environment.nanos());
@@ -245,6 +249,11 @@ final class Fetch {
     } else {
       claimed.completeExceptionally(failure);
     }
+  }
+
+  /** Whether other bytes of a piece that has failed may still be read, from other hosts. */
+  static boolean mayBePartlyLost(Attributes file, FsException failure) {
+    return failure.errno() == Errno.EIO && file.layout().hasSeveralParts();
   }
 
   /** Ends the fetch, unless a piece is under way or was needed after this time. */

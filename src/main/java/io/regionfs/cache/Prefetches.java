@@ -275,7 +275,12 @@ final class Prefetches implements AutoCloseable {
           files.fetchOf(filling).fetchNow(piece);
         }
       }
-      return IntStream.range(claim.first(), claim.end()).allMatch(filling::has);
+      boolean loaded = IntStream.range(claim.first(), claim.end()).allMatch(filling::has);
+      FsException failure = filling.failure();
+      if (!loaded && failure != null) {
+        throw new FsException(failure.errno(), failure.detail(), failure);
+      }
+      return loaded;
     }
 
     /** Loads each piece at its keeper, or here if that is full. */

@@ -105,7 +105,13 @@ final class SealedRegion extends ReadOnlyRegion {
     CachedReplica replica = cached.find(file.inode());
     if (replica != null && replica.nextAwaited(0) < replica.pieces()) {
       Fetch fetch = files.fetchOf(replica);
-      fetch.await(fetch.need(offset, 1));
+      try {
+        fetch.await(fetch.need(offset, 1));
+      } catch (FsException e) {
+        if (!Fetch.mayBePartlyLost(file, e)) {
+          throw e;
+        }
+      }
     }
     return replica;
   }

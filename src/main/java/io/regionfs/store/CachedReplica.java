@@ -54,6 +54,7 @@ public final class CachedReplica {
   private volatile boolean evicted;
 
   private volatile boolean lastCopy;
+  private volatile @Nullable FsException failure;
 
   /** Of the latest prefetch that has asked for it; 0: none has. */
   private volatile long ticket;
@@ -302,6 +303,20 @@ public final class CachedReplica {
     }
   }
 
+  /** Evicts a piece that cannot be fetched. That costs credit, which bounds further attempts. */
+  public void giveUp(int index, FsException why) {
+    failure = why;
+    CachedPiece piece = piece(index);
+    if (piece != null) {
+      owner.evict(piece);
+    }
+  }
+
+  /** Why a piece was given up since the latest prefetch began; null if none was. */
+  public @Nullable FsException failure() {
+    return failure;
+  }
+
   public long ticket() {
     return ticket;
   }
@@ -309,6 +324,7 @@ public final class CachedReplica {
   /** Other files of the same prefetch do not displace it. */
   public void askedForBy(long prefetch) {
     ticket = prefetch;
+    failure = null;
   }
 
   /** Returns false if it is held, or was evicted before. The caller then frees the memory. */

@@ -384,6 +384,14 @@ public final class CachedReplicas implements AutoCloseable {
     return removed;
   }
 
+  void evict(CachedPiece piece) {
+    List<Runnable> freeing = new ArrayList<>();
+    synchronized (this) {
+      long unused = evict(List.of(piece), null, freeing);
+    }
+    freeing.forEach(Runnable::run);
+  }
+
   void failed(CachedReplica replica, FsException why) {
     synchronized (this) {
       replica.admitted().forEach(credit::payFor);

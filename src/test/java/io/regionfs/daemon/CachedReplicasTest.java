@@ -185,6 +185,30 @@ class CachedReplicasTest {
   }
 
   @Test
+  void theOtherStripesStayReadableWhenOneIsLost() {
+    cluster.addAll(3, 16 * MIB);
+    InodeId striped = made.directory(host(0), InodeId.ROOT);
+    set(host(0), striped, "stripe", "2x64K");
+    ModelFile file = made.sealed(host(0), striped, 8 * MIB);
+    NodeHost lost = cluster.host(operator.layout(file).part(1).primary());
+    NodeHost reader = host(lost.equals(host(1)) ? 2 : 1);
+    made.lookUpDirectories(reader);
+    lost.kill();
+    cluster.awaitLeaseEnd(lost);
+
+    for (int offset = 0; offset < 8 * MIB; offset += 128 << 10) {
+      file.checkRead(reader, offset, 64 << 10);
+    }
+    assertThat(reader.lent().cached().status().bytes()).as("no piece is tried for ever").isZero();
+    assertFails(Errno.EIO, () -> file.checkRead(reader, 64 << 10, 1));
+    assertThat(operator.prefetch(reader, file)).isNotEmpty().doesNotContain("no free memory");
+
+    cluster.startAgain(lost);
+    assertThat(operator.prefetch(reader, file)).isEmpty();
+    file.check(reader);
+  }
+
+  @Test
   void aHomeThatIsOnlyUnmountedKeepsItsFiles() {
     cluster.addAll(3, 8 * MIB);
     ModelFile file = made.sealed(host(0), InodeId.ROOT, 3 * MIB);
