@@ -22,6 +22,7 @@ import io.regionfs.proto.Exposures;
 import io.regionfs.proto.FindAppend;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.ReadFiles;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Store;
@@ -45,6 +46,7 @@ import io.regionfs.store.Staging;
 import io.regionfs.store.Wanted;
 import io.regionfs.verbs.Access;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +57,9 @@ final class DataCalls {
   private static final long TURN_BYTES = 1;
 
   private static final long MOST_EXPOSED_BYTES = 64 * MappedChunk.BYTES;
+
+  /** A call drops no further file after this time, so that it keeps its deadline. */
+  private static final long DROPPING_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final LentMemory memory;
   private final RangeCopies copies;
@@ -137,6 +142,16 @@ final class DataCalls {
     }
   }
 
+  private Reply drop(InodeId first, List<Long> further) {
+    long start = memory.environment().nanos();
+    memory.drop(first);
+    int dropped = 0;
+    while (dropped < further.size() && memory.environment().nanos() - start < DROPPING_NANOS) {
+      memory.drop(new InodeId(further.get(dropped++)));
+    }
+    return Reply.newBuilder().setHome(HomeReply.newBuilder().setDroppedFurther(dropped)).build();
+  }
+
   /** A host can always give back what it holds. A fence changes the epoch, which fails a commit. */
   private static boolean dependsOnLayout(HomeCall call) {
     return call.hasLayoutVersion() && !call.hasCommitAppend() && !call.hasReturnWriteLease();
@@ -169,8 +184,7 @@ final class DataCalls {
         return HomeReplies.DONE;
       }
       case DROP -> {
-        memory.drop(inode);
-        return HomeReplies.DONE;
+        return drop(inode, call.getDropFurtherList());
       }
       case STAT -> {
         return call.getMaybeUnwritten() && memory.wasNeverWritten(inode)

@@ -15,10 +15,8 @@ import io.regionfs.proto.Victim;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -158,18 +156,20 @@ final class Evictor {
 
   /** Ends if the host is silent. It then hears of the files with its next renewal. */
   private CompletableFuture<Void> drop(int host, List<Long> files) {
-    Iterator<Long> gone =
-        replica.<List<Long>>read(names -> files.stream().filter(names::isGone).toList()).iterator();
-    return term.repeat(
-        () -> {
-          if (nodes == null || !gone.hasNext()) {
-            return CompletableFuture.completedFuture(false);
-          }
-          HomeCall.Builder call =
-              HomeCall.newBuilder().setInode(gone.next()).setDrop(Ping.getDefaultInstance());
-          return nodes
-              .call(host, Request.newBuilder().setHome(call), DROP_ATTEMPT)
-              .thenApply(Optional::isPresent);
-        });
+    List<Long> gone = replica.read(names -> files.stream().filter(names::isGone).toList());
+    if (nodes == null || gone.isEmpty()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    List<Long> further = gone.subList(1, gone.size());
+    HomeCall.Builder call =
+        HomeCall.newBuilder()
+            .setInode(gone.get(0))
+            .setDrop(Ping.getDefaultInstance())
+            .addAllDropFurther(further);
+    return nodes
+        .call(host, Request.newBuilder().setHome(call), DROP_ATTEMPT)
+        .thenApply(
+            reply -> reply.map(one -> one.getHome().getDroppedFurther()).orElse(further.size()))
+        .thenCompose(done -> drop(host, further.stream().skip(done).toList()));
   }
 }

@@ -130,8 +130,11 @@ class EvictionTest {
     limit(0, 256L * FILE_BYTES);
     var unused = writeMany(writer, cache, 320);
     var commands = cluster.network.record(call -> call.request().hasOperation());
+    var drops = cluster.network.record(call -> call.request().getHome().hasDrop());
 
     List<ModelFile> files = writeMany(writer, cache, 128);
+
+    assertThat(drops.size()).isBetween(1, files.size() / 8);
 
     assertThat(commands.size()).isLessThan(files.size());
     assertThat(files).allMatch(this::exists);
