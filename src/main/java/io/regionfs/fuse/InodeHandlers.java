@@ -18,6 +18,7 @@ import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.AttributeChange.TimeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -74,6 +75,11 @@ final class InodeHandlers {
     InodeId inode = in.node();
     long mark = caches.mark(in.nodeId());
     Attributes attributes = retries.attributes(in);
+    if (mark == KernelCaches.NOT_LEASED && attributes.type() == FileType.DIRECTORY) {
+      // If the answer has brought a lease, the call's further permission checks need no request.
+      mark = caches.mark(in.nodeId());
+      attributes = mark == KernelCaches.NOT_LEASED ? attributes : retries.attributes(in);
+    }
     if (reader != null) {
       var unused = reader.beforeRead(in.thread()); // the lease may have ended meanwhile
     }

@@ -63,6 +63,9 @@ final class CachedInode {
    */
   private volatile boolean namesComplete;
 
+  /** Has all names of this directory. */
+  private volatile NameFilters.@Nullable Filter filter;
+
   /** Pages of the listing, by the cookie after which they start. */
   private volatile @Nullable ConcurrentHashMap<Long, DirectoryPage> pages;
 
@@ -137,7 +140,17 @@ final class CachedInode {
     boolean complete = namesComplete;
     ConcurrentHashMap<Name, InodeId> known = names;
     InodeId child = known == null ? null : known.get(name);
-    return child == null && complete ? NO_SUCH_NAME : child;
+    NameFilters.Filter all = filter;
+    return child == null && (complete || (all != null && all.lacks(name))) ? NO_SUCH_NAME : child;
+  }
+
+  NameFilters.@Nullable Filter filter() {
+    return filter;
+  }
+
+  void putFilter(NameFilters.Filter complete) {
+    weight += filter == null ? complete.size() : 0;
+    filter = complete;
   }
 
   @Nullable DirectoryPage page(long afterCookie) {

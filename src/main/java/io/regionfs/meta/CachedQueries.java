@@ -95,7 +95,7 @@ final class CachedQueries {
     Reply reply = service.apply(Query.newBuilder().setLookup(lookup));
     if (reply.getErrno() == Errno.ENOENT.code()) {
       keepChild(question, reply, parent, name, CachedInode.NO_SUCH_NAME);
-      if (reply.getGrant().getInodesCount() == 0 && !isDelegated.test(parent)) {
+      if (!isDelegated.test(parent)) {
         cache.filters().onMissed(parent);
       }
     }
@@ -202,11 +202,12 @@ final class CachedQueries {
   }
 
   Attributes attributes(InodeId inode) {
-    Attributes known = cachedAttributes(inode);
-    if (known == null) {
+    CachedInode cached = cache.find(inode, one -> one.attributes() == null ? null : one);
+    Attributes known = cached == null ? null : cached.attributes();
+    if (cached == null || known == null) {
       return ask(inode, false).file();
     }
-    cache.filters().onSeen(inode);
+    cache.filters().onSeen(inode, cached.filter());
     return known;
   }
 
@@ -218,9 +219,14 @@ final class CachedQueries {
   Holding ask(InodeId inode, boolean recalls) {
     Question question = cache.question();
     Query.Builder query = Query.newBuilder().setAttributesOf(inode.value()).setRecalls(recalls);
-    Reply reply = LeaderCalls.checked(cache.filters().ask(inode, query, service));
+    NameFilters.Answer answer = cache.filters().ask(inode, query, service);
+    Reply reply = LeaderCalls.checked(answer.reply());
     Attributes found = Messages.attributes(reply.getAttributes());
     keep(question, reply, found, null);
+    NameFilters.Filter names = answer.names();
+    if (names != null) {
+      cache.fill(question, reply.getGrant(), inode, cached -> cached.putFilter(names));
+    }
     return new Holding(
         found,
         found.atHome(),

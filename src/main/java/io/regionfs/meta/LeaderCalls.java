@@ -148,11 +148,10 @@ final class LeaderCalls implements AutoCloseable {
 
   private Request asked(Request.Builder request) {
     ClientSession open = session.get();
-    return request
-        .setVersion(MetadataProtocol.VERSION)
-        .setSender(sender)
-        .setClientId(open != null && open.isOpen() ? open.id() : 0)
-        .build();
+    if (open != null && open.isOpen()) {
+      request.setClientId(open.id()).setAcknowledged(open.sequences().acknowledged());
+    }
+    return request.setVersion(MetadataProtocol.VERSION).setSender(sender).build();
   }
 
   /**

@@ -12,14 +12,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.zip.CRC32;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tells which names a busy directory certainly did not have when its attributes were last read.
  *
- * <p>Such a directory gets no lease. The kernel reads its attributes before each lookup in it, in
- * the same system call. The answer also brings the hashes of the names that were added since the
- * last one. So the lookup of a new name needs no call of its own. Removals are not reported: a
- * filter has a superset of the names. Thread-safe.
+ * <p>A lease on such a directory is soon recalled. The kernel reads its attributes before each
+ * lookup in it, in the same system call. The answer also brings the hashes of the names that were
+ * added since the last one. So the lookup of a new name needs no call of its own. Removals are not
+ * reported: a filter has a superset of the names. Thread-safe.
  */
 public final class NameFilters {
   /** In all filters together. The service sends none of a directory with half as many. */
@@ -31,7 +32,7 @@ public final class NameFilters {
   private final AtomicInteger names = new AtomicInteger();
 
   /** Guarded by its monitor. */
-  private static final class Filter {
+  static final class Filter {
     final Set<Integer> hashes = new HashSet<>();
 
     /** It has all names that still exist and have at most this cookie. */
@@ -42,7 +43,21 @@ public final class NameFilters {
 
     /** The {@link #gaps} before the latest question whose answer was complete. */
     long closedGaps;
+
+    synchronized int size() {
+      return hashes.size();
+    }
+
+    /** Whether the name was in none of the states for which this filter was complete. */
+    synchronized boolean lacks(Name name) {
+      return !hashes.contains(hash(name.bytes()));
+    }
   }
+
+  /**
+   * @param names null unless it has all names of the state that the reply shows
+   */
+  record Answer(Reply reply, @Nullable Filter names) {}
 
   /** The hash in {@link NewNames}. */
   public static int hash(byte[] name) {
@@ -51,7 +66,7 @@ public final class NameFilters {
     return (int) sum.getValue();
   }
 
-  /** A call has found no such name, and has brought no lease. */
+  /** A call has found no such name. */
   void onMissed(InodeId directory) {
     if (filters.size() >= MOST_DIRECTORIES) {
       clear();
@@ -74,6 +89,13 @@ public final class NameFilters {
     }
   }
 
+  /** This node has seen a state of the directory for which that filter was complete. */
+  void onSeen(InodeId directory, @Nullable Filter complete) {
+    if (filters.get(directory) != complete) {
+      onSeen(directory);
+    }
+  }
+
   void onFound(InodeId directory, Name name) {
     Filter filter = filters.get(directory);
     if (filter != null) {
@@ -84,7 +106,7 @@ public final class NameFilters {
   }
 
   /** Sends the query for an inode's attributes. */
-  Reply ask(InodeId inode, Query.Builder query, Function<Query.Builder, Reply> service) {
+  Answer ask(InodeId inode, Query.Builder query, Function<Query.Builder, Reply> service) {
     Filter filter = filters.get(inode);
     long gaps = 0;
     if (filter != null) {
@@ -107,8 +129,9 @@ public final class NameFilters {
     }
     if (!added.getComplete() || filters.get(inode) != filter) {
       onSeen(inode);
+      return new Answer(reply, null);
     }
-    return reply;
+    return new Answer(reply, filter);
   }
 
   /** See {@link Metadata#wasAbsent}. */
@@ -118,7 +141,7 @@ public final class NameFilters {
       return false;
     }
     synchronized (filter) {
-      return filter.closedGaps == filter.gaps && !filter.hashes.contains(hash(name.bytes()));
+      return filter.closedGaps == filter.gaps && filter.lacks(name);
     }
   }
 }

@@ -3,6 +3,7 @@ package io.regionfs.metaserver;
 import io.regionfs.meta.ReadReports;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.Delegations;
+import io.regionfs.metaserver.state.Footprint;
 import io.regionfs.metaserver.state.LockRights;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Nodes;
@@ -61,7 +62,8 @@ import org.jspecify.annotations.Nullable;
  *       nothing about that inode since it asked.
  *   <li><b>The node that sends a command</b> gets no recall of the inodes that it dropped before it
  *       sent the command. Until it has the command's reply, it keeps no answers to queries about
- *       these inodes.
+ *       these inodes. So its leases on these directories end as soon as the command arrives, unless
+ *       a query that it sent after the reply has come first.
  *   <li><b>Files that are open under a lease.</b> A node may open a file on which it has a lease
  *       without a call. So a grant leaves the table only by a recall, or by a command of the node
  *       that says that it has dropped the inode; a node does not say so of such a file. See {@link
@@ -99,12 +101,6 @@ import org.jspecify.annotations.Nullable;
 final class CacheLeases {
   /** Fewer in a small heap. */
   static final int MOST_GRANTS = (int) Math.min(1_000_000, Runtime.getRuntime().maxMemory() >> 10);
-
-  /**
-   * How long a directory gets no leases after a recall. Leases on an inode that changes all the
-   * time are not worth their recalls.
-   */
-  static final Duration COOLING = Duration.ofMillis(250);
 
   /** While a change is pending, the ends of cache leases are noticed this late at most. */
   private static final Duration TICK = Duration.ofMillis(50);
@@ -173,7 +169,7 @@ final class CacheLeases {
     this.term = term;
     this.replica = replica;
     this.metrics = metrics;
-    this.recalls = new RecallTracker(grants, cacheLease, COOLING, this::recallFrom);
+    this.recalls = new RecallTracker(grants, cacheLease, this::recallFrom);
     this.opens = new UnloggedOpens(term, replica, recalls, proposals);
     this.granting = new Grants(term, grants, recalls, opens, metrics);
     this.ticks = new Alarm(term, this::tick);
@@ -317,6 +313,16 @@ final class CacheLeases {
       }
     }
     return page == null ? reply : reply.toBuilder().setPage(page).build();
+  }
+
+  /** For a command that {@link ClientLeases#isLatest}. */
+  void onDropped(Request command) {
+    for (long directory : Footprint.directories(command.getOperation())) {
+      if (command.getForgottenList().contains(directory)
+          && replica.<Boolean>read(names -> names.isDirectory(directory))) {
+        recalls.onDropped(command.getNode(), directory);
+      }
+    }
   }
 
   /** See {@link UnloggedOpens#guard}. */
@@ -473,7 +479,7 @@ final class CacheLeases {
     return grants.size();
   }
 
-  /** Ends what ends by time alone: cache leases and {@link #COOLING}. */
+  /** Ends the cache leases that have expired. */
   void tick() {
     recalls.tick(term.now());
     for (int home : List.copyOf(endedHomes)) {

@@ -68,13 +68,28 @@ final class ClientLeases {
     return command.getSequence() <= acknowledged.getOrDefault(command.getClientId(), -1L);
   }
 
+  /**
+   * Whether the client has certainly sent all its calls that have arrived before this command
+   * ended. That excludes a late copy of the command. Nodes of 0.4.0 acknowledge nothing in queries,
+   * and name no lease.
+   */
+  boolean isLatest(Request command) {
+    return command.getLeaseTerm() != 0
+        && command.getAcknowledged() == command.getSequence() - 1
+        && !hasGivenUp(command)
+        && replica.<Boolean>read(
+            names ->
+                names.hasSession(command.getClientId())
+                    && names.answered(command.getClientId(), command.getSequence()) == null);
+  }
+
   /** Ends the sessions of clients that have been silent for longer than the lease. */
   @SuppressWarnings("FutureReturnValueIgnored") // a later sweep repeats a failed command
   private void sweep() {
     long now = term.now();
     if (alarm.wasStopped()) {
       start = now;
-      heard.clear();
+      heard.replaceAll((client, last) -> now);
     }
     List<Long> clients = replica.read(Namespace::clients);
     List<Long> silent =

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  * Chooses the leases that go with a reply, for one term. The caller has checked that no change of
  * what the reply shows is pending.
  *
- * <p>A file's lease serves the several requests of one open, so it is always worth its recall. A
- * directory that keeps changing gets none.
+ * <p>A lease serves the several requests of one system call, so it is worth its recall even if the
+ * inode keeps changing.
  */
 final class Grants {
   private static final int BYTES_PER_GRANT = 10;
@@ -55,18 +55,11 @@ final class Grants {
     if (holder == null) {
       return reply;
     }
-    long now = term.now();
+
     Attributes shown = reply.getAttributes();
     long file = shown.getType() == FileType.FILE_TYPE_FILE ? shown.getInode() : 0;
-    long listed = request.getQuery().getList().getDirectory();
-    List<Long> wanted = new ArrayList<>();
-    for (long inode : AffectedInodes.keepable(names, request.getQuery(), reply)) {
-      if (inode != file
-          && (!names.isDirectory(inode)
-              || recalls.onQuestion(inode, holder.node(), inode == listed, now))) {
-        wanted.add(inode);
-      }
-    }
+    List<Long> wanted = new ArrayList<>(AffectedInodes.keepable(names, request.getQuery(), reply));
+    wanted.remove(Long.valueOf(file));
     FileRights rights = file == 0 ? null : names.rightsOf(file, holder.node());
     if (rights != null
         && (!rights.getOthersWrite() || wantsWritten(request, holder, file, rights))) {

@@ -180,6 +180,9 @@ final class LeaderState {
     if (ReadReports.isReport(request.getOperation())) {
       return reportReads(request);
     }
+    if (request.getForgottenCount() > 0 && clients.isLatest(request)) {
+      caches.onDropped(request);
+    }
     return caches
         .command(request, () -> begin(request, request.getOperation()))
         .thenApply(reply -> evictions.marked(request, withoutFutileSettling(request, reply)));

@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  * A lease on an inode:
  *   granted → owed      the inode changes, or a command or a full table needs the lease gone
+ *   granted → (gone)    a command of the node says that it has dropped the inode
  *   owed    → (gone)    the node has answered the recall
  *
  * A change:
@@ -35,29 +36,13 @@ import org.jspecify.annotations.Nullable;
 final class RecallTracker {
   private static final int EVICTED_AT_ONCE = 1000;
 
-  /** More than the kernel asks for one change. Together they cost about as much as a recall. */
-  private static final int QUESTIONS_PER_RECALL = 6;
-
   private final GrantTable grants;
   private final long cacheLeaseNanos;
-  private final long coolingNanos;
+
   private final Consumer<LeaseHolder> caller;
 
   /** The last pending change of each inode. It ends after the earlier ones. */
   private final Map<Long, PendingChange> latest = new HashMap<>();
-
-  /** Inodes that were recalled recently, with the time until which they get no new leases. */
-  private final Map<Long, Cooling> cooling = new HashMap<>();
-
-  /**
-   * @param changer the node that has changed the inode last; 0: not known
-   * @param questions of each node since that change
-   */
-  private record Cooling(long until, int changer, Map<Integer, Integer> questions) {
-    Cooling(long until, int changer) {
-      this(until, changer, new HashMap<>());
-    }
-  }
 
   private final Map<Integer, LeaseHolder> byNode = new HashMap<>();
 
@@ -74,11 +59,10 @@ final class RecallTracker {
   /**
    * @param caller is told whenever a holder gets a further debt
    */
-  RecallTracker(
-      GrantTable grants, Duration cacheLease, Duration cooling, Consumer<LeaseHolder> caller) {
+  RecallTracker(GrantTable grants, Duration cacheLease, Consumer<LeaseHolder> caller) {
     this.grants = grants;
     this.cacheLeaseNanos = ClockDrift.atMost(cacheLease.toNanos());
-    this.coolingNanos = cooling.toNanos();
+
     this.caller = caller;
   }
 
@@ -147,16 +131,12 @@ final class RecallTracker {
     return nodes;
   }
 
-  /**
-   * A node has asked about a directory. Returns whether a lease is worth its recall. After a
-   * listing it is, because questions about the entries follow.
-   */
-  boolean onQuestion(long directory, int node, boolean listing, long now) {
-    Cooling known = cooling.get(directory);
-    return known == null
-        || known.until <= now
-        || known.questions.merge(node, listing ? QUESTIONS_PER_RECALL : 1, Integer::sum)
-            >= QUESTIONS_PER_RECALL;
+  /** The node has dropped the directory by itself. */
+  void onDropped(int node, long directory) {
+    LeaseHolder holder = byNode.get(node);
+    if (holder != null) {
+      grants.remove(directory, holder.number());
+    }
   }
 
   /**
@@ -173,14 +153,7 @@ final class RecallTracker {
       int actor,
       LongPredicate dropped,
       long now) {
-    for (long inode : inodes) {
-      Cooling known = cooling.get(inode);
-      if (known != null) {
-        boolean shared = known.changer != 0 && known.changer != actor;
-        long until = shared ? now + coolingNanos : known.until;
-        cooling.put(inode, new Cooling(until, actor));
-      }
-    }
+
     if (grants.size() == 0 && pendingChanges == 0) {
       return null;
     }
@@ -242,7 +215,7 @@ final class RecallTracker {
       LeaseHolder holder = byNumber.get(number);
       if (holder != null && !needsNone.test(holder.node())) {
         holder.owe(inode, hold, now);
-        cooling.put(inode, new Cooling(now + coolingNanos, 0));
+
         caller.accept(holder);
       }
     }
@@ -344,7 +317,7 @@ final class RecallTracker {
   /** Whether a later {@link #tick} has something to do. */
   boolean waitsForTime() {
     boolean hasEndedHolders = byNumber.size() > byNode.size();
-    return pendingChanges > 0 || grants.isNearlyFull() || hasEndedHolders || !cooling.isEmpty();
+    return pendingChanges > 0 || grants.isNearlyFull() || hasEndedHolders;
   }
 
   /** Stops waiting for caches whose lease has expired. */
@@ -358,7 +331,6 @@ final class RecallTracker {
     }
     evict(now);
     complete(over);
-    cooling.values().removeIf(one -> one.until <= now);
   }
 
   /**

@@ -75,6 +75,21 @@ class BusyDirectoryTest {
   }
 
   @Test
+  void thePermissionChecksAndTheLookupOfACreateAreOneQuery() {
+    make(there, "first");
+    assertThat(exists("none")).isFalse();
+    List<Network.Call> queries = cluster.network.record(call -> call.request().hasQuery());
+    for (int i = 0; i < 50; i++) {
+      make(there, "theirs" + i);
+      queries.clear();
+      var unused = here.fs.attributes(ROOT);
+      assertThat(exists("mine" + i)).isFalse();
+      make(here, "mine" + i);
+      assertThat(queries).hasSize(1);
+    }
+  }
+
+  @Test
   void anEmptyDirectoryNeedsNoLookupUntilItChanges() {
     InodeId directory = there.fs.makeDirectory(ROOT, Name.of("d"), 0755, CALLER).inode();
     assertThat(exists("d")).isTrue();

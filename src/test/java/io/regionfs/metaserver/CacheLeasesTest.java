@@ -264,14 +264,41 @@ class CacheLeasesTest extends ServiceFixture<ElectedLog> {
   }
 
   @Test
-  void aDirectoryThatIsChangedOftenIsNotGranted() {
-    granted(a, attributes(ROOT));
-    done(command(chmod(ROOT, 0711)));
-    assertThat(granted(a, attributes(ROOT))).isEmpty();
-    done(command(chmod(ROOT, 0700)));
-    assertThat(a.recalls).hasSize(1);
-    pass(300);
-    assertThat(granted(a, attributes(ROOT))).containsExactly(ROOT);
+  void aDirectoryIsGrantedAgainAtOnceAfterARecall() {
+    granted(a, attributes(directory));
+    done(command(chmod(directory, 0700)));
+    assertThat(a.recalled()).containsExactly(directory);
+    assertThat(granted(a, attributes(directory))).containsExactly(directory);
+  }
+
+  /** It is refused without the log, so that no reply is kept. */
+  private Request.Builder lostRaceOfA() {
+    Request.Builder request =
+        numbered().setNode(a.id).setLeaseTerm(1).setFirstAttempt(true).addForgotten(directory);
+    request.getOperationBuilder().setCreate(Tree.creation(directory, "f", FileType.FILE_TYPE_FILE));
+    return request.setAcknowledged(request.getSequence() - 1);
+  }
+
+  @Test
+  void aCommandReturnsTheLeaseOnItsDirectoryWhenItArrives() {
+    granted(a, attributes(directory));
+    assertThat(call(lostRaceOfA()).getErrno()).isEqualTo(Errno.EEXIST.code());
+    done(command(chmod(directory, 0700)));
+    assertThat(a.recalled()).isEmpty();
+  }
+
+  @Test
+  void aLateCopyOfACommandReturnsNoLaterLease() {
+    Request.Builder race = lostRaceOfA();
+    call(race);
+    call(
+        Request.newBuilder()
+            .setNode(a.id)
+            .setAcknowledged(race.getSequence())
+            .setQuery(attributes(directory)));
+    call(race);
+    done(command(chmod(directory, 0700)));
+    assertThat(a.recalled()).containsExactly(directory);
   }
 
   @Test

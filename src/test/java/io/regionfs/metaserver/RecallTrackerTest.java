@@ -20,7 +20,7 @@ class RecallTrackerTest {
   private final GrantTable grants = new GrantTable(1600);
   private final Set<LeaseHolder> called = new HashSet<>();
   private final RecallTracker recalls =
-      new RecallTracker(grants, Duration.ofSeconds(10), Duration.ofMillis(250), called::add);
+      new RecallTracker(grants, Duration.ofSeconds(10), called::add);
 
   private PendingChange change(long inode) {
     Operation operation =

@@ -509,6 +509,10 @@ public final class Namespace {
     return replyCache.clients();
   }
 
+  public boolean hasSession(long client) {
+    return replyCache.hasSession(client);
+  }
+
   /** The time of the client's last command, in nanoseconds since 1970; 0 if it has no session. */
   public long lastHeard(long clientId) {
     return replyCache.lastHeard(clientId);

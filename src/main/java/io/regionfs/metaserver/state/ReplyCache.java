@@ -46,7 +46,11 @@ final class ReplyCache {
 
   /** Whether the command may run: its client has a session, or the command opens one. */
   boolean mayRun(Command command) {
-    return command.getOperation().hasOpenSession() || clients.containsKey(command.getClientId());
+    return command.getOperation().hasOpenSession() || hasSession(command.getClientId());
+  }
+
+  boolean hasSession(long clientId) {
+    return clients.containsKey(clientId);
   }
 
   /** Keeps the reply to a command. Opens the client's session if there is none. */
