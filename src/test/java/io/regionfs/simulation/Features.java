@@ -33,6 +33,7 @@ record Features(
     JOBS(2),
     VISITS(4),
     QUOTA_OF_FILES(1),
+    SHARDS(1),
     APPENDS(6),
     OVERWRITES(4),
     LOCKS(3);
@@ -87,7 +88,7 @@ record Features(
 
   /** Whether programs also use the {@link LockFile}. It would draw faults away from writes. */
   boolean locksRanges() {
-    return fileLoads().isEmpty() || loads.size() > 1;
+    return (fileLoads().isEmpty() && !isOnly(Load.SHARDS)) || loads.size() > 1;
   }
 
   boolean isOnly(Load load) {
@@ -95,6 +96,9 @@ record Features(
   }
 
   long memoryBytes() {
+    if (isOnly(Load.SHARDS)) {
+      return Shards.HOST_BYTES;
+    }
     return scarce ? 1 << 20 : 64 << 20;
   }
 

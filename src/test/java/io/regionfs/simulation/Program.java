@@ -1,5 +1,6 @@
 package io.regionfs.simulation;
 
+import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Caller;
@@ -42,12 +43,16 @@ final class Program {
     file.write(offset, buffer(), 0, length, append);
   }
 
+  void read(OpenFile file, long offset, int length, ReadSink sink) {
+    file.read(offset, length, buffer(), sink);
+  }
+
   long[] read(OpenFile file, long offset, int length) {
     long[][] words = new long[1][];
-    file.read(
+    read(
+        file,
         offset,
         length,
-        buffer(),
         (address, count) -> {
           if (count % Long.BYTES != 0) {
             throw new AssertionError("the file ends within a word, at " + (offset + count));

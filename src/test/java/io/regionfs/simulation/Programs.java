@@ -45,7 +45,8 @@ final class Programs {
 
   private boolean ending;
 
-  private record Files(FileTree shared, LimitedTree limited, Jobs jobs, LockFile locks) {}
+  private record Files(
+      FileTree shared, LimitedTree limited, Jobs jobs, LockFile locks, Shards shards) {}
 
   private interface Step {
     void take() throws InterruptedException;
@@ -81,6 +82,10 @@ final class Programs {
     for (int i = 0; features.loads().contains(Features.Load.VISITS) && i < onEachNode; i++) {
       Program program = new Program(node);
       repeat(node, () -> visited.work(program));
+    }
+    for (int i = 0; features.isOnly(Features.Load.SHARDS) && i < onEachNode; i++) {
+      Program program = new Program(node);
+      repeat(node, () -> made.shards.work(program));
     }
     if (!features.fileLoads().isEmpty()) {
       useBytes(node, made.shared);
@@ -159,7 +164,8 @@ final class Programs {
             new LimitedTree(
                 node, limited, scheduler, cluster.consensus::expiries, features.needsSync()),
             new Jobs(node, make(node, InodeId.ROOT, "/jobs"), scheduler, features.powerLoss()),
-            new LockFile(node, make(node, InodeId.ROOT, "/locks"), scheduler, faults));
+            new LockFile(node, make(node, InodeId.ROOT, "/locks"), scheduler, faults),
+            new Shards(cluster, features, faults, node, make(node, InodeId.ROOT, "/shards")));
     node.calls().sync();
     return made;
   }
@@ -255,6 +261,7 @@ final class Programs {
       start(node, () -> visited.checkAll(new Program(node)));
       start(node, () -> directories.forEach(directory -> directory.readAll(node)));
       start(node, () -> made.limited.check(node));
+      start(node, () -> made.shards.readAll(new Program(node)));
       if (features.loads().contains(Features.Load.JOBS)) {
         start(node, () -> made.jobs.check(node));
       }

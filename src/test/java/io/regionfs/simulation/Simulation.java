@@ -42,7 +42,8 @@ final class Simulation {
     calls = new Calls(cluster, faults);
     programs = new Programs(cluster, features, faults, calls);
     cluster.consensus.afterEachCommit(this::expectRefusedJournals);
-    if (!features.fileLoads().isEmpty() && scheduler.oneIn(6)) {
+    if ((!features.fileLoads().isEmpty() || features.isOnly(Features.Load.SHARDS))
+        && scheduler.oneIn(6)) {
       cluster.keys =
           new SimulatedFabric.Keys(scheduler.oneOf(List.of(4, 32)), 256 << 10, Long.MAX_VALUE);
     }
