@@ -35,6 +35,9 @@ public final class Revision {
   /** A command carries the opens that the leader makes on behalf of nodes. */
   public static final int CARRIES_OPENS = 4;
 
+  /** The kept reply to a removal names the hosts of further parts. */
+  public static final int NAMES_FREED_PARTS = 4;
+
   public static final int LATEST = 4;
 
   private Revision() {}
