@@ -302,6 +302,31 @@ def moved():
                 rename(here, new, old)
 
 
+def modes():
+    """Other calls and recalls overtake the kernel's request for the new mode."""
+    def churn(host):
+        create(host, f'busy/{host}')
+        unlink(host, f'busy/{host}')
+        append(host, 'busy/log', b'x')
+
+    def open_log(host):
+        libc.setfsuid(1234)  # of this thread only
+        try:
+            os.close(os.open('busy/log', os.O_RDONLY, dir_fd=host))
+        finally:
+            libc.setfsuid(0)
+
+    mkdir(hosts[0], 'busy')
+    create(hosts[0], 'busy/log')
+    with repeating(lambda: churn(hosts[1])), repeating(lambda: churn(hosts[2])):
+        for _ in range(rounds):
+            path = dice.choice(['busy', 'busy/log'])
+            for mode, right in (0o700, 'EACCES'), (0o755, None):
+                os.chmod(path, mode, dir_fd=hosts[0])
+                for host in dice.sample(hosts[1:], 2):
+                    assert (got := outcome(host, open_log)) == right, (path, oct(mode), got)
+
+
 def follow():
     here, there = hosts[:2]
     for directory in 'todo', 'todo/job', 'running', 'done':

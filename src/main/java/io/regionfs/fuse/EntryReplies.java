@@ -57,7 +57,7 @@ final class EntryReplies {
 
   /** Sends an inode under this node id. The kernel may cache neither name nor attributes. */
   void sendUncached(Reply out, InodeId nodeId, Attributes inode) {
-    boolean unused = caches.lookedUp(nodeId);
+    boolean unused = caches.lookedUp(nodeId, inode);
     AttributeWriter.entry(out, inode, 0, 0);
     out.int64(Entry.NODE, nodeId.value());
     finish(NameGrant.NONE, nodeId, caches.now(), () -> out.send(Entry.END));
@@ -81,7 +81,7 @@ final class EntryReplies {
     caches.pageCache().beforeAttributes(current, 0);
     long now = caches.now();
     // From here to the reply, nothing waits for another host.
-    boolean known = caches.lookedUp(found.inode());
+    boolean known = caches.lookedUp(found.inode(), current);
     long nanos = current.atHome() ? 0 : caches.keepAttributes(found.inode(), inodeMark);
     NameGrant grant = keepName(directory, name, found.inode(), known, mark);
     AttributeWriter.entry(out, current, grant.nanos(), nanos);
@@ -98,7 +98,7 @@ final class EntryReplies {
       Sender sender) {
     caches.onNameChanged(directory);
     long now = caches.now();
-    boolean known = caches.lookedUp(made.inode());
+    boolean known = caches.lookedUp(made.inode(), made);
     long nanos = caches.keepNewAttributes(made.inode());
     NameGrant grant = keepName(directory, name, made.inode(), known, mark);
     boolean unchanged =

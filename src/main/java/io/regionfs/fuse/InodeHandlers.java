@@ -59,6 +59,7 @@ final class InodeHandlers {
     Attributes uncached =
         reader == null ? caches.pageCache().imposedBy(in.thread()) : reader.beforeRead(in.thread());
     if (uncached != null) {
+      caches.permissions().beforeAnswer(in.nodeId(), uncached, false);
       AttributeWriter.sendAttributes(out, uncached, 0);
       return;
     }
@@ -80,6 +81,7 @@ final class InodeHandlers {
       mark = caches.mark(in.nodeId());
       attributes = mark == KernelCaches.NOT_LEASED ? attributes : retries.attributes(in);
     }
+    caches.permissions().beforeAnswer(in.nodeId(), attributes, reader == null && !in.isFromRoot());
     if (reader != null) {
       var unused = reader.beforeRead(in.thread()); // the lease may have ended meanwhile
     }
@@ -112,6 +114,7 @@ final class InodeHandlers {
     if (has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE)) {
       caches.pageCache().resized(in.node(), attributes.size());
     }
+    caches.permissions().onSet(in.nodeId(), attributes);
     AttributeWriter.sendAttributes(out, attributes, 0);
   }
 

@@ -70,7 +70,7 @@ final class ListedEntries {
     try {
       for (Listed entry : listed) { // from here to the reply, nothing waits for another host
         InodeId inode = entry.file.inode();
-        caches.lookedUp(inode);
+        caches.lookedUp(inode, entry.file);
         // The kernel holds the directory's lock until it has read the listing.
         NameGrant grant = caches.keepName(directory, entry.name, inode, false, mark);
         grants.add(grant);

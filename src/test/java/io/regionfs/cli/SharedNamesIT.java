@@ -65,6 +65,11 @@ class SharedNamesIT extends CommonCluster {
   }
 
   @Test
+  void aNewModeIsCheckedAtOnceWhileOthersUseTheInode() throws Exception {
+    assertThat(run("modes", Rounds.of(150, 1_500))).isEqualTo("ok\n");
+  }
+
+  @Test
   void aWorkingDirectoryFollowsItsMoves() throws Exception {
     assumeThatCallsAreShown();
     assertThat(run("follow", 1)).isEqualTo("ok\n");

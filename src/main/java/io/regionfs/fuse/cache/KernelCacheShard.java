@@ -41,6 +41,9 @@ public final class KernelCacheShard {
 
   private static final int FIELDS = 4;
 
+  /** In the note of an inode, above its latest permissions: the kernel has taken them. */
+  private static final long SETTLED = 1L << Integer.SIZE;
+
   private final KernelNotifier notifier;
   private final KernelNames names;
 
@@ -104,6 +107,24 @@ public final class KernelCacheShard {
     boolean known = lookups.contains(inode);
     lookups.add(inode);
     return known;
+  }
+
+  /** An answer has these {@link KernelPermissions}. Returns whether the kernel has them already. */
+  synchronized boolean tellPermissions(long inode, int permissions) {
+    long note = lookups.note(inode);
+    if ((int) note != permissions) {
+      lookups.putNote(inode, Integer.toUnsignedLong(permissions));
+      return false;
+    }
+    return note >= SETTLED;
+  }
+
+  /** The kernel has them, unless it has been told others since. */
+  synchronized void settlePermissions(long inode, int permissions) {
+    long note = lookups.note(inode);
+    if ((int) note == permissions) {
+      lookups.putNote(inode, note | SETTLED);
+    }
   }
 
   /** The kernel has dropped this many lookups of the inode. */

@@ -3,6 +3,7 @@ package io.regionfs.fuse.cache;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.NodeIds;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.nio.file.Path;
@@ -76,6 +77,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   private final KernelNames names = new KernelNames();
   private final NameInvalidator nameInvalidator;
   private final PageCache pageCache;
+  private final KernelPermissions permissions;
   private final LongSupplier clock;
   private volatile @Nullable AttributeRefresh refresh;
 
@@ -114,6 +116,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     this.pages = new PageInvalidator(channel, waiting, received);
     this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, clock, waiting);
     this.pageCache = new PageCache(fileSystem, pages, this::changed);
+    this.permissions = new KernelPermissions(this::shard, waiting);
     this.clock = clock;
     this.cachedUntil = clock.getAsLong();
     for (int i = 0; i < shards.length; i++) {
@@ -208,8 +211,18 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
    *
    * @return whether the kernel may know the inode already
    */
-  public boolean lookedUp(InodeId inode) {
-    return shard(inode).lookedUp(inode.value()) || inherited;
+  public boolean lookedUp(InodeId nodeId, Attributes answer) {
+    boolean known = shard(nodeId).lookedUp(nodeId.value());
+    if (known) {
+      permissions.beforeAnswer(nodeId, answer, false);
+    } else {
+      permissions.onSet(nodeId, answer);
+    }
+    return known || inherited;
+  }
+
+  public KernelPermissions permissions() {
+    return permissions;
   }
 
   /** The kernel has dropped this many lookups of the inode. */
@@ -418,6 +431,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   public void mountedAt(Path mountPoint) {
     KernelInodes inodes = new KernelInodes(mountPoint);
     pageCache.mounted(inodes);
+    permissions.reachBy(inodes);
     refresh = new AttributeRefresh(inodes);
     // Since Linux 6.16 the kernel can drop names, and waits for WRITE requests that it sent
     // earlier.
@@ -437,15 +451,16 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     pages.drop(inode.value(), offset, length);
   }
 
-  /** The number of threads that wait for the kernel to drop pages or names. */
+  /** The number of threads that wait for the kernel to drop pages, names or permissions. */
   public int droppingPages() {
-    return pages.inFlight() + nameInvalidator.inFlight();
+    return pages.inFlight() + nameInvalidator.inFlight() + permissions.inFlight();
   }
 
   /** From now on {@link #dropPages} does nothing, because the mount is about to be closed. */
   public void stopDroppingPages() {
     pages.stop();
     nameInvalidator.stop();
+    permissions.reachBy(null);
   }
 
   private KernelCacheShard shard(InodeId inode) {

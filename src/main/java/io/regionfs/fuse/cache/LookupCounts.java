@@ -2,8 +2,9 @@ package io.regionfs.fuse.cache;
 
 /**
  * How often the kernel has looked up each inode that it knows. It counts each answer with an entry,
- * and says with FORGET how many of them it has dropped. An inode has one slot of 12 bytes, and at
- * least half of the slots are free. Not safe for use by several threads.
+ * and says with FORGET how many of them it has dropped. An inode has one slot of 20 bytes, which
+ * also has a note for the caller, and at least half of the slots are free. Not safe for use by
+ * several threads.
  */
 final class LookupCounts {
   private static final int FIRST_SLOTS = 64;
@@ -13,19 +14,35 @@ final class LookupCounts {
   private long[] inodes = new long[FIRST_SLOTS];
 
   private int[] counts = new int[FIRST_SLOTS];
+  private long[] notes = new long[FIRST_SLOTS];
   private int used;
 
   boolean contains(long inode) {
     return inodes[slot(inode)] != 0;
   }
 
+  /** 0 if none was made. */
+  long note(long inode) {
+    return notes[slot(inode)];
+  }
+
+  /** The kernel knows the inode, if only as the root or from an earlier process. */
+  void putNote(long inode, long note) {
+    add(inode, 0);
+    notes[slot(inode)] = note;
+  }
+
   void add(long inode) {
+    add(inode, 1);
+  }
+
+  private void add(long inode, int lookups) {
     int slot = slot(inode);
     if (inodes[slot] == 0) {
       inodes[slot] = inode;
       used++;
     }
-    counts[slot]++;
+    counts[slot] += lookups;
     if (used > inodes.length / 2) {
       resize(2 * inodes.length);
     }
@@ -68,24 +85,29 @@ final class LookupCounts {
       if (((slot - home(inodes[slot])) & mask) >= ((slot - hole) & mask)) {
         inodes[hole] = inodes[slot];
         counts[hole] = counts[slot];
+        notes[hole] = notes[slot];
         hole = slot;
       }
     }
     inodes[hole] = 0;
     counts[hole] = 0;
+    notes[hole] = 0;
     used--;
   }
 
   private void resize(int slots) {
     long[] oldInodes = inodes;
     int[] oldCounts = counts;
+    long[] oldNotes = notes;
     inodes = new long[slots];
     counts = new int[slots];
+    notes = new long[slots];
     for (int i = 0; i < oldInodes.length; i++) {
       if (oldInodes[i] != 0) {
         int slot = slot(oldInodes[i]);
         inodes[slot] = oldInodes[i];
         counts[slot] = oldCounts[i];
+        notes[slot] = oldNotes[i];
       }
     }
   }

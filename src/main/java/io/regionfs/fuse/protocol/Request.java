@@ -126,6 +126,11 @@ public final class Request {
     actingAs = new Owner(uid, gid);
   }
 
+  /** As the kernel sees it, whatever {@link #actAs} has said. */
+  public boolean isFromRoot() {
+    return int32(Header.UID) == 0;
+  }
+
   public Caller caller() {
     return caller(owner(), 0);
   }
