@@ -3,18 +3,21 @@
 node:
   own:
     - {apiGroups: [apps], resources: [daemonsets, statefulsets], resourceNames: [regionfs-node, regionfs-meta], verbs: [get]}
+    - {apiGroups: [""], resources: [pods], verbs: [delete]} # see removal.yaml
   cluster:
     - {apiGroups: [""], resources: [namespaces], resourceNames: [{{ quote .Release.Namespace }}], verbs: [get]}
+    - {apiGroups: [""], resources: [namespaces/status], resourceNames: [{{ quote .Release.Namespace }}], verbs: [update]} # see removal.yaml
 driver:
   own:
     - {apiGroups: [apps], resources: [daemonsets, statefulsets], resourceNames: [regionfs-driver, regionfs-meta], verbs: [get]}
     - {apiGroups: [""], resources: [podtemplates], resourceNames: [regionfs-guard], verbs: [get]}
-    - {apiGroups: [""], resources: [pods], verbs: [get, create, delete]} # guard.yaml limits this to its node's guard
+    - {apiGroups: [""], resources: [pods], verbs: [get, create, delete]} # see guard.yaml
   default:
     - {apiGroups: [""], resources: [events], verbs: [create]}
   cluster:
     - {apiGroups: [""], resources: [nodes], verbs: [get]}
     - {apiGroups: [""], resources: [namespaces], resourceNames: [{{ quote .Release.Namespace }}], verbs: [get]}
+    - {apiGroups: [""], resources: [namespaces/status], resourceNames: [{{ quote .Release.Namespace }}], verbs: [update]} # see removal.yaml
 controller:
   own:
     {{- if include "regionfs.secretComesLater" . }}

@@ -39,8 +39,9 @@ spec:
   variables:
     - {name: node, expression: "request.userInfo.extra['authentication.kubernetes.io/node-name'][0]"}
   validations:
-    - message: a driver may only make and remove the guard of its own node
+    - message: a driver may only make and remove the guard of its own node, until the namespace is deleted
       expression: >-
+        has(namespaceObject.metadata.deletionTimestamp) ||
         request.name == 'regionfs-guard-' + variables.node && (request.operation == 'DELETE' ||
         (object.spec.nodeName == variables.node && object.spec.serviceAccountName == 'default' && !has(object.spec.volumes)))
 ---

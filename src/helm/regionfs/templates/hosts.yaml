@@ -76,6 +76,7 @@ spec:
             {{- end }}
           env:
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
             - {name: REGIONFS_RUNTIME_DIR, value: /var/lib/regionfs-csi/run}
             - {name: REGIONFS_SECRET_FILE, value: /etc/regionfs/secret}

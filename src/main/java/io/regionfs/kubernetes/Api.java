@@ -92,6 +92,10 @@ public final class Api {
     return "/apis/apps/v1/namespaces/" + namespace + "/" + resource;
   }
 
+  static String guardOf(String host) {
+    return GUARD + "-" + host;
+  }
+
   static String escape(String text) {
     return URLEncoder.encode(text, StandardCharsets.UTF_8);
   }
@@ -138,6 +142,11 @@ public final class Api {
 
   void delete(String path) throws IOException {
     call("DELETE", path, null);
+  }
+
+  /** Does not wait for the pod's kubelet. */
+  void removePod(String name) throws IOException {
+    delete(core("pods/" + name + "?gracePeriodSeconds=0"));
   }
 
   private ApiObject call(String method, String path, @Nullable ApiObject body) throws IOException {

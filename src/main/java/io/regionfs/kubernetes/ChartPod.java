@@ -81,7 +81,7 @@ public final class ChartPod implements Supervisor.Orchestrator {
 
   /** The supervisor has ended. */
   public void onEnd() {
-    removal.endGuard();
+    removal.onEnd(mount.host());
   }
 
   private void look() throws IOException {

@@ -66,7 +66,7 @@ final class DrainGuard {
     this.closed = runtime.resolve("drained");
     this.api = api;
     this.mount = mount;
-    this.name = Api.GUARD + "-" + mount.host();
+    this.name = Api.guardOf(mount.host());
   }
 
   /** Why a drain would not wait; empty: it would. Any thread may ask. */
@@ -133,7 +133,7 @@ final class DrainGuard {
 
   private void remove(ApiObject guard) throws IOException {
     if (guard.exists()) {
-      api.delete(api.core("pods/" + name + "?gracePeriodSeconds=0"));
+      api.removePod(name);
     }
   }
 

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -73,13 +74,50 @@ final class Removal {
             one -> one.isRegionFs() && one.mountPoint().toString().contains("/kubernetes.io~csi/"));
   }
 
-  /**
-   * Called when the mount has ended. The guard would outlast its deletion for days, and the right
-   * to remove its pod may be gone. So its process is ended.
-   */
-  void endGuard() {
+  /** The mount has ended, and this pod is about to. */
+  void onEnd(String host) {
     if (withoutHook) {
-      ProcessHandle.allProcesses().filter(Removal::isGuard).forEach(ProcessHandle::destroyForcibly);
+      endGuard();
+      leaveDeletedNamespace(host);
+    }
+  }
+
+  /**
+   * The guard would outlast its deletion for days, and the right to remove its pod may be gone. So
+   * its process is ended.
+   */
+  private static void endGuard() {
+    ProcessHandle.allProcesses().filter(Removal::isGuard).forEach(ProcessHandle::destroyForcibly);
+  }
+
+  /**
+   * Kubernetes does not watch the pods of a deleted namespace. It looks again after half of their
+   * grace period, every five minutes, and 5 s after a change of the namespace. A busy kubelet takes
+   * longer than that to report a pod's end, so this pod removes the objects itself. Its own comes
+   * last, because its token ends with it.
+   */
+  private void leaveDeletedNamespace(String host) {
+    String pod = System.getenv("POD"); // the chart of 0.4.0 does not set it
+    try {
+      if (pod != null && unlessDenied(api::namespace).isBeingDeleted()) {
+        api.removePod(Api.guardOf(host));
+        changeNamespace();
+        api.removePod(pod);
+      }
+    } catch (IOException e) {
+      LOG.warn("Kubernetes may notice the end of this pod late: {}", e.toString());
+    }
+  }
+
+  /**
+   * Changes within 5 s share one look, which may be too early for this pod. Kubernetes writes
+   * cleared conditions anew, and that causes one more look.
+   */
+  private void changeNamespace() {
+    try {
+      api.replace(api.core("status"), api.namespace().with(List.of(), "status", "conditions"));
+    } catch (IOException e) { // after a conflict, the other change has the same effect
+      LOG.info("The namespace was not changed: {}", e.toString());
     }
   }
 

@@ -230,6 +230,16 @@ class KubernetesIT {
             + " --no-hooks | grep -v regionfs.io/fixed: | kubectl replace --dry-run=server -f -");
   }
 
+  /** GKE admits no other pods of the system's priority classes. */
+  @Test
+  @Tag("quick")
+  @Order(2)
+  void aQuotaCoversThePriorityOfEachPod() throws Exception {
+    String get = "kubectl -n regionfs get -o jsonpath=";
+    assertThat(kube.sh(get + "'{..matchExpressions[*].values[*]}' quota").split(" "))
+        .contains(kube.sh(get + "{..priorityClassName} pod").split(" "));
+  }
+
   @Test
   @Order(4)
   void inlineVolumesLeaveNothing() throws Exception {
@@ -568,11 +578,14 @@ class KubernetesIT {
     kube.sh(TEMPLATE + "--no-hooks | kubectl apply -f -");
     kube.awaitReady("guard", 1);
     assertThat(kube.onNode(1, "cat " + MOUNT + "/kept")).isEqualTo("bytes\n");
-    kube.sh("kubectl delete namespace regionfs --wait=false");
-    awaitNoPods();
-    // After a change Kubernetes looks at the namespace again, and otherwise only in five minutes.
-    kube.run("kubectl annotate namespace regionfs pods=gone");
-    kube.sh("kubectl wait --for=delete namespace/regionfs --timeout=2m");
+    for (String early :
+        List.of(
+            "kubectl get namespace regionfs -o json | kubectl replace --raw /api/v1/namespaces/regionfs/status -f -",
+            "kubectl -n regionfs delete pod regionfs-meta-0")) {
+      assertThat(kube.run(early + " --as system:serviceaccount:regionfs:regionfs-node").err())
+          .contains("only while their namespace is being deleted");
+    }
+    kube.sh("kubectl delete namespace regionfs --timeout=150s");
     assertNothingIsLeft();
   }
 
