@@ -37,6 +37,9 @@ final class CachedInode {
   /** A larger directory would be listed again and again, and evict everything else. */
   private static final int MOST_LISTED_AHEAD = 20_000;
 
+  /** So many lookups take about as long as the largest page of a listing. */
+  private static final int MISSES_PER_PAGE = 128;
+
   private volatile @Nullable Holding holding;
 
   /** The name under which it was found last. Its own lease covers that name. */
@@ -76,6 +79,9 @@ final class CachedInode {
 
   /** Lookups in this directory since its last listing that a listing would have saved. */
   private volatile int misses;
+
+  /** The cookie after which the latest listing would go on; 0 before it, and at its end. */
+  private volatile long listedTo;
 
   /** Whether lookups have caused the listing of a subdirectory, and of a second one: 0 to 2. */
   private volatile int listedBelow;
@@ -253,11 +259,30 @@ final class CachedInode {
     }
     DirectoryPage before = known.put(afterCookie, page);
     weight += page.entries().size() - (before == null ? 0 : before.entries().size());
-    misses = 0;
+    onListed(page);
     page.entries().forEach(entry -> putChild(entry.name(), entry.inode()));
     if (page.last()) {
       namesComplete = namesComplete || isChain(known);
     }
+  }
+
+  void onListed(DirectoryPage page) {
+    misses = 0;
+    listedTo =
+        page.last() || page.entries().isEmpty()
+            ? 0
+            : page.entries().get(page.entries().size() - 1).cookie();
+  }
+
+  /**
+   * Of a directory that is too large to be listed again, lookups earn the leases of each further
+   * page once. Returns the cookie of the page that is due, or 0.
+   */
+  long pageWorthLeasing() {
+    ConcurrentHashMap<Name, InodeId> known = names;
+    return known != null && known.size() >= MOST_LISTED_AHEAD && misses >= MISSES_PER_PAGE
+        ? listedTo
+        : 0;
   }
 
   /** Counts a lookup that the service had to answer. */

@@ -133,18 +133,26 @@ final class CachedQueries {
     if (missed
         && cache.leasedNanos(inode) > 0
         && singleLeases.incrementAndGet() % CachedInode.LEAST_MISSES == 0) {
-      Question question = cache.question();
-      ListQuery.Builder list =
-          ListQuery.newBuilder()
-              .setDirectory(directory.value())
-              .setAfterCookie(entry.getCookie())
-              .setAttributes(true)
-              .setDetails(true)
-              .setForLeases(true);
-      Reply reply = service.apply(Query.newBuilder().setList(list));
-      keepListed(question, reply, directory, Messages.page(reply.getPage()));
+      leasePage(directory, entry.getCookie(), 0);
     }
     return found;
+  }
+
+  /** Caches the inodes of a page, but not the page. */
+  private void leasePage(InodeId directory, long afterCookie, int maxBytes) {
+    Question question = cache.question();
+    ListQuery.Builder list =
+        ListQuery.newBuilder()
+            .setDirectory(directory.value())
+            .setAfterCookie(afterCookie)
+            .setMaxBytes(maxBytes)
+            .setAttributes(true)
+            .setDetails(true)
+            .setForLeases(true);
+    Reply reply = service.apply(Query.newBuilder().setList(list));
+    DirectoryPage page = Messages.page(reply.getPage());
+    cache.fill(question, reply.getGrant(), directory, cached -> cached.onListed(page));
+    keepListed(question, reply, directory, page);
   }
 
   /** Caches a name. Lists the directory if many lookups in it have needed a call. */
@@ -171,6 +179,10 @@ final class CachedQueries {
         above.onListedBelow();
       }
       listAhead(parent, directory);
+    }
+    long cookie = directory == null ? 0 : directory.pageWorthLeasing();
+    if (cookie != 0) {
+      leasePage(parent, cookie, RpcTransport.MAX_CALL_BYTES);
     }
   }
 

@@ -63,6 +63,19 @@ class BusyDirectoryTest {
   }
 
   @Test
+  void lookupsBringLeasesAlsoInADirectoryThatIsTooLargeToBeListed() {
+    var maker = cluster.add(64 << 20).files();
+    InodeId large = maker.makeDirectory(ROOT, Name.of("large"), 0755, CALLER).inode();
+    List<Name> names = IntStream.range(0, 36_000).mapToObj(i -> Name.of("f" + i)).toList();
+    names.forEach(name -> maker.makeFile(large, name, 0644, CALLER));
+    maker.sync();
+
+    names.forEach(name -> here.fs.lookup(large, name));
+
+    assertThat(lookups.size()).isLessThan(names.size() / 16);
+  }
+
+  @Test
   void newNamesAreMissedWithoutALookup() {
     for (int i = 0; i < 100; i++) {
       make(there, "theirs" + i);
