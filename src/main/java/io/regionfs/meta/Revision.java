@@ -35,7 +35,7 @@ public final class Revision {
   /** A command carries the opens that the leader makes on behalf of nodes. */
   public static final int CARRIES_OPENS = 4;
 
-  /** The kept reply to a removal names the hosts of further parts. */
+  /** The reply to a removal names the hosts of further parts. */
   public static final int NAMES_FREED_PARTS = 4;
 
   public static final int LATEST = 4;

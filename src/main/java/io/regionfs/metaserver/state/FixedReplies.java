@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.Removal;
@@ -56,5 +57,21 @@ public final class FixedReplies {
     return removal.getDeadInode() == 0
         ? NOTHING_REMOVED
         : Reply.newBuilder().setRemoval(removal).build();
+  }
+
+  /** Replies are kept in the state, so they have to equal those of an older replica. */
+  static Reply asOf(int revision, Reply reply) {
+    if (revision >= Revision.NAMES_FREED_PARTS || !(reply.hasRemoval() || reply.hasRemovals())) {
+      return reply;
+    }
+    Reply.Builder old = reply.toBuilder();
+    if (old.hasRemoval()) {
+      old.getRemovalBuilder().clearOtherPrimaries();
+    } else {
+      old.getRemovalsBuilder()
+          .getRemovalsBuilderList()
+          .forEach(Removal.Builder::clearOtherPrimaries);
+    }
+    return old.build();
   }
 }

@@ -150,6 +150,7 @@ public final class Namespace {
               .setForwarded(DelegatedRecords.changedBy(inodes, command.getOperation()))
               .build();
     }
+    reply = FixedReplies.asOf(command.getRevision(), reply);
     if (repeatable && !(command.getOperation().hasOpenSession() && reply.getErrno() != 0)) {
       replyCache.keep(command, reply, lastStamp);
     }

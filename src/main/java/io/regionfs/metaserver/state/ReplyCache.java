@@ -1,9 +1,7 @@
 package io.regionfs.metaserver.state;
 
-import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Command;
-import io.regionfs.proto.Removal;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SnapshotAnswer;
 import io.regionfs.proto.SnapshotSession;
@@ -59,28 +57,13 @@ final class ReplyCache {
   void keep(Command command, Reply reply, long now) {
     Client client = clients.computeIfAbsent(command.getClientId(), id -> new Client());
     client.lastHeard = now;
-    client.replyCache.put(
-        command.getSequence(),
-        command.getRevision() >= Revision.NAMES_FREED_PARTS ? reply : withoutParts(reply));
+    client.replyCache.put(command.getSequence(), reply);
     client.acknowledged = Math.max(client.acknowledged, command.getAcknowledged());
     client.replyCache.headMap(client.acknowledged, true).clear();
     while (client.replyCache.size() > MAX_PER_CLIENT) {
       client.acknowledged = client.replyCache.firstKey();
       client.replyCache.remove(client.acknowledged);
     }
-  }
-
-  /** Kept replies are a part of the state, which has to equal that of an older replica. */
-  private static Reply withoutParts(Reply reply) {
-    Reply.Builder old = reply.toBuilder();
-    if (old.hasRemoval()) {
-      old.getRemovalBuilder().clearOtherPrimaries();
-    } else if (old.hasRemovals()) {
-      old.getRemovalsBuilder()
-          .getRemovalsBuilderList()
-          .forEach(Removal.Builder::clearOtherPrimaries);
-    }
-    return old.build();
   }
 
   void end(List<Long> ids) {

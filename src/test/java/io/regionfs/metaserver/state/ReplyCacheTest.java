@@ -11,7 +11,6 @@ import io.regionfs.proto.FileType;
 import io.regionfs.proto.Found;
 import io.regionfs.proto.OpenSession;
 import io.regionfs.proto.Operation;
-import io.regionfs.proto.Removal;
 import io.regionfs.proto.Reply;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -41,17 +40,6 @@ class ReplyCacheTest {
 
   private Reply run(Command.Builder command) {
     return tree.run(command.build());
-  }
-
-  @Test
-  void theKeptReplyToAnOlderNodeEqualsThatOfAnOlderReplica() {
-    Reply.Builder reply = Reply.newBuilder();
-    Removal.Builder removal = reply.getRemovalBuilder().setDeadInode(9).setHome(1);
-    Reply old = reply.build();
-    removal.addOtherPrimaries(2);
-    ReplyCache cache = new ReplyCache();
-    cache.keep(creation(5, 1, 0).setRevision(3).build(), reply.build(), 0);
-    assertThat(cache.repeated(5, 1)).isEqualTo(old);
   }
 
   @Test
