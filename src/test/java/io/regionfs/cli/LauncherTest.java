@@ -63,6 +63,7 @@ class LauncherTest {
     assertThat(launch("mount -f")).contains("lib/runtime/bin/java ", CACHE, C1, EARLY);
     assertThat(launch("meta --in-background")).contains(CACHE, C1, EARLY);
     assertThat(launch("mount /mnt")).contains(CACHE, C1).doesNotContain(EARLY);
+    assertThat(launch("mount -f --after-crash")).contains(CACHE, C1).doesNotContain(EARLY);
   }
 
   @Test
