@@ -81,10 +81,6 @@ public final class PollingTurn implements AutoCloseable {
   @GuardedBy("this")
   private long takenAt;
 
-  /** Whether the last request came long after the one before. */
-  @GuardedBy("this")
-  private boolean paused;
-
   /** A moving average of how long a request takes. */
   @GuardedBy("this")
   private long averageNanos;
@@ -139,14 +135,9 @@ public final class PollingTurn implements AutoCloseable {
     }
   }
 
-  /**
-   * The holder is about to sleep until there is a request, so no thread needs to watch it. Between
-   * requests that follow each other closely, the timer runs on: that saves two system calls.
-   */
+  /** The holder is about to sleep until there is a request, so no thread needs to watch it. */
   synchronized void sleeps() {
-    if (paused) {
-      setTimer(0);
-    }
+    setTimer(0);
   }
 
   @GuardedBy("this")
@@ -188,9 +179,7 @@ public final class PollingTurn implements AutoCloseable {
       return false;
     }
     current = true;
-    long now = System.nanoTime();
-    paused = now - takenAt > 2 * PATIENCE_NANOS;
-    takenAt = now;
+    takenAt = System.nanoTime();
     if (timerEnd - takenAt < PATIENCE_NANOS) {
       setTimer(2 * PATIENCE_NANOS);
     }

@@ -44,7 +44,6 @@ final class ClientConnection extends RpcEndpoint {
   private final DarpcOptions options;
   private final ClusterSecret secret;
   private final Consumer<ClientConnection> whenLost;
-  private final Consumer<IbvWC> dispatcher = this::dispatch;
   private final Map<Integer, PendingCall> pending = new ConcurrentHashMap<>();
   private final LateReplies late = new LateReplies(pending, ServerConnection.MAX_UNANSWERED);
 
@@ -259,9 +258,9 @@ final class ClientConnection extends RpcEndpoint {
   private void drive(int millis) {
     try {
       if (millis > 0) {
-        queue().await(millis, dispatcher);
+        queue().await(millis, this::dispatch);
       } else {
-        queue().poll(dispatcher);
+        queue().poll(this::dispatch);
       }
     } catch (IOException e) {
       lose("completion queue: " + e.getMessage());

@@ -51,7 +51,7 @@ final class PendingCall {
    * connection.
    */
   void wake() {
-    if (caller != null && caller != Thread.currentThread()) {
+    if (caller != null) {
       LockSupport.unpark(caller);
     }
   }

@@ -7,7 +7,6 @@ import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,7 +18,6 @@ final class ServerPoller implements AutoCloseable {
 
   private final RpcCompletionQueue queue;
   private final Thread thread;
-  private final Consumer<IbvWC> dispatcher = this::dispatch;
   private final Map<Integer, ServerConnection> connections = new ConcurrentHashMap<>();
 
   /**
@@ -67,7 +65,7 @@ final class ServerPoller implements AutoCloseable {
       } finally {
         synchronized (polling) {
           if (!failed()) {
-            queue.poll(dispatcher);
+            queue.poll(this::dispatch);
           }
         }
         connections.values().remove(connection);
@@ -89,11 +87,11 @@ final class ServerPoller implements AutoCloseable {
 
   private void serve() throws IOException {
     synchronized (polling) {
-      if (queue.pollBriefly(dispatcher) > 0) {
+      if (queue.pollBriefly(this::dispatch) > 0) {
         return;
       }
       queue.arm();
-      if (queue.poll(dispatcher) > 0) {
+      if (queue.poll(this::dispatch) > 0) {
         return;
       }
     }
@@ -102,7 +100,7 @@ final class ServerPoller implements AutoCloseable {
       if (event) {
         queue.acknowledge();
       }
-      queue.poll(dispatcher);
+      queue.poll(this::dispatch);
     }
   }
 
