@@ -268,10 +268,7 @@ final class CachedInode {
 
   void onListed(DirectoryPage page) {
     misses = 0;
-    listedTo =
-        page.last() || page.entries().isEmpty()
-            ? 0
-            : page.entries().get(page.entries().size() - 1).cookie();
+    listedTo = page.goesOnAfter();
   }
 
   /**
@@ -312,8 +309,8 @@ final class CachedInode {
   /** Whether the pages cover the listing from the start to the end, without a gap. */
   private static boolean isChain(ConcurrentHashMap<Long, DirectoryPage> pages) {
     DirectoryPage page = pages.get(0L);
-    while (page != null && !page.last() && !page.entries().isEmpty()) {
-      page = pages.get(page.entries().get(page.entries().size() - 1).cookie());
+    while (page != null && page.goesOnAfter() != 0) {
+      page = pages.get(page.goesOnAfter());
     }
     return page != null && page.last();
   }

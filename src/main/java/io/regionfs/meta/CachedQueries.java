@@ -190,13 +190,11 @@ final class CachedQueries {
   private void listAhead(InodeId id, CachedInode directory) {
     try {
       long cookie = 0;
-      boolean more = true;
-      while (more) {
-        boolean again = directory.page(cookie) != null;
-        DirectoryPage page = fetch(id, cookie);
-        more = again && !page.last();
-        cookie = more ? page.entries().get(page.entries().size() - 1).cookie() : 0;
-      }
+      boolean again;
+      do {
+        again = directory.page(cookie) != null;
+        cookie = fetch(id, cookie).goesOnAfter();
+      } while (again && cookie != 0);
     } catch (FsException e) {
       LOG.debug("Directory {} was not listed ahead: {}", id, e.getMessage());
     }

@@ -445,7 +445,12 @@ public interface Metadata extends AutoCloseable {
    * @param last whether this is the last page
    * @param nextCookie entries that are added after this page was read have at least this cookie
    */
-  record DirectoryPage(List<Entry> entries, boolean last, InodeId parent, long nextCookie) {}
+  record DirectoryPage(List<Entry> entries, boolean last, InodeId parent, long nextCookie) {
+    /** The cookie after which the listing goes on; 0: it does not. */
+    long goesOnAfter() {
+      return last || entries.isEmpty() ? 0 : entries.get(entries.size() - 1).cookie();
+    }
+  }
 
   /**
    * @param cookie larger than that of every older entry; an entry keeps its cookie as long as its

@@ -7,6 +7,8 @@ import io.regionfs.posix.SharedMappings;
 import java.io.File;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.BiPredicate;
 
 /**
  * Reaches inodes of this node's own mount from the side of programs, for what no FUSE message can
@@ -39,7 +41,11 @@ public final class KernelInodes {
   /**
    * @param device the major number in the low half, the minor one in the high half
    */
-  public record Stat(long device, long inode, long size, int mode, int uid, int gid) {}
+  public record Stat(long device, long inode, long size, int mode, int uid, int gid) {
+    boolean hasRightsOf(Stat other) {
+      return mode == other.mode && uid == other.uid && gid == other.gid;
+    }
+  }
 
   KernelInodes(Path mountPoint) {
     this.mountPoint = mountPoint;
@@ -109,9 +115,23 @@ public final class KernelInodes {
     return stat(file, "", LibC.AT_EMPTY_PATH | LibC.AT_STATX_DONT_SYNC);
   }
 
-  /** Makes the kernel send GETATTR, and returns the answer. All are 0 if this fails. */
-  static Stat ask(int file) {
-    return stat(file, "", LibC.AT_EMPTY_PATH | AT_STATX_FORCE_SYNC);
+  /**
+   * Makes the kernel send GETATTR until it has taken an answer, and returns that. Empty if this
+   * fails.
+   *
+   * @param taken compares an answer with what the kernel has afterwards
+   */
+  static Optional<Stat> refresh(int file, int attempts, BiPredicate<Stat, Stat> taken) {
+    for (int attempt = 0; attempt < attempts; attempt++) {
+      Stat answer = stat(file, "", LibC.AT_EMPTY_PATH | AT_STATX_FORCE_SYNC);
+      if (answer.equals(NOTHING)) {
+        break;
+      }
+      if (taken.test(answer, known(file))) {
+        return Optional.of(answer);
+      }
+    }
+    return Optional.empty();
   }
 
   private static Stat stat(int directory, String path, int flags) {

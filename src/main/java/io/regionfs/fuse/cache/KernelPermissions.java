@@ -78,17 +78,7 @@ public final class KernelPermissions {
       return true;
     }
     try {
-      for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-        KernelInodes.Stat told = KernelInodes.ask(inode);
-        KernelInodes.Stat kept = KernelInodes.known(inode);
-        if (told.inode() == 0) {
-          return false;
-        }
-        if (told.mode() == kept.mode() && told.uid() == kept.uid() && told.gid() == kept.gid()) {
-          return true;
-        }
-      }
-      return false;
+      return KernelInodes.refresh(inode, ATTEMPTS, KernelInodes.Stat::hasRightsOf).isPresent();
     } finally {
       LibC.INSTANCE.close(inode);
     }

@@ -243,16 +243,8 @@ final class Revalidation {
           return now;
         });
     try {
-      for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-        KernelInodes.Stat answered = KernelInodes.ask(inode);
-        if (answered.inode() == 0) {
-          return;
-        }
-        if (answered.equals(KernelInodes.known(inode))) {
-          file.resized(known, answered.size());
-          return;
-        }
-      }
+      KernelInodes.refresh(inode, ATTEMPTS, KernelInodes.Stat::equals)
+          .ifPresent(answer -> file.resized(known, answer.size()));
     } finally {
       imposed.remove(self);
     }
