@@ -21,6 +21,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -46,6 +48,7 @@ public final class ClusterRegions implements Regions {
   private final Regions remote;
   private final Metadata metadata;
   private final AppendIds appendIds;
+  private final Map<NodeId, Long> freedAt = new ConcurrentHashMap<>();
   private volatile @Nullable SealedCache cache;
   private volatile @Nullable Origins origins;
 
@@ -342,6 +345,20 @@ public final class ClusterRegions implements Regions {
   @Override
   public void drop(InodeId inode, NodeId home) {
     at(home).drop(inode, home);
+    onFreed(home);
+  }
+
+  /** A part has left the host, or was removed there. */
+  void onFreed(NodeId host) {
+    freedAt.put(host, environment.nanos());
+  }
+
+  /** The last {@link #onFreed} of any other host, by {@link Environment#nanos}. */
+  Optional<Long> lastFreedBeside(NodeId host) {
+    return freedAt.entrySet().stream()
+        .filter(freed -> !freed.getKey().equals(host))
+        .map(Map.Entry::getValue)
+        .max((one, other) -> Long.signum(one - other));
   }
 
   @Override

@@ -12,6 +12,7 @@ import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -53,6 +54,10 @@ final class Growth {
   private final long offset;
   private final long length;
   private final Set<NodeId> failed = new HashSet<>();
+
+  /** It waits for newer figures once under the same primaries, as removals may never end. */
+  private final Set<List<NodeId>> waitedAt = new HashSet<>();
+
   private int moves;
   private int changes;
   private int evictions;
@@ -70,15 +75,15 @@ final class Growth {
   /**
    * Returns the layout under which the operation is to be repeated; null: the same one.
    *
-   * @param movedAt when a part was last seen to have left its primary; null: never
    * @throws FsException what the primary has answered, if no room is found
    * @throws PartFailure if a host is away or busy, which says nothing about room
    */
-  @Nullable Layout makeRoom(Layout known, PartFailure full, @Nullable Long movedAt) {
+  @Nullable Layout makeRoom(Layout known, PartFailure full) {
     if (++changes > MOST_CHANGES) {
       throw full.failure();
     }
-    boolean oldFigures = figuresMayPrecede(movedAt);
+    Optional<Long> unseen =
+        regions.lastFreedBeside(known.part(full.part()).primary()).filter(this::figuresMayPrecede);
     PartFailure remedy;
     try {
       return evictOrSpread(known, full.part());
@@ -92,9 +97,11 @@ final class Growth {
       changes--;
       throw remedy;
     }
-    if (oldFigures && remedy.failure().errno() == Errno.ENOSPC) {
-      while (figuresMayPrecede(movedAt)) {
-        pause(); // the host that the file has left may still seem full
+    if (unseen.isPresent()
+        && remedy.failure().errno() == Errno.ENOSPC
+        && waitedAt.add(known.primaries())) {
+      while (figuresMayPrecede(unseen.get())) {
+        pause(); // a host that has freed memory may still seem full
       }
       return null;
     }
@@ -115,8 +122,8 @@ final class Growth {
     }
   }
 
-  private boolean figuresMayPrecede(@Nullable Long nanos) {
-    return nanos != null && environment.nanos() - nanos < FIGURES_NANOS;
+  private boolean figuresMayPrecede(long nanos) {
+    return environment.nanos() - nanos < FIGURES_NANOS;
   }
 
   private @Nullable Layout evictOrSpread(Layout known, int part) {

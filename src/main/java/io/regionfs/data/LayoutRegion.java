@@ -44,9 +44,6 @@ public final class LayoutRegion implements Region {
   /** When the file was opened or last appended to, by {@code Environment.nanos}. */
   private volatile long homeSeenAt;
 
-  /** When a part was last seen to have left its primary; null: never. */
-  private volatile @Nullable Long movedAt;
-
   private record View(Layout layout, Region region) {}
 
   /** {@link #close} closes the region. */
@@ -115,7 +112,7 @@ public final class LayoutRegion implements Region {
           Errno.EINTR, "interrupted while file " + inode + " waits for memory", e);
     }
     try {
-      return growth.makeRoom(tried, full, movedAt);
+      return growth.makeRoom(tried, full);
     } finally {
       growing.unlock();
     }
@@ -145,9 +142,9 @@ public final class LayoutRegion implements Region {
         if (time != null) {
           region.noEarlierThan(time);
         }
-        if (!layout.primaries().containsAll(view.layout.primaries())) {
-          movedAt = regions.environment().nanos();
-        }
+        view.layout.primaries().stream()
+            .filter(host -> !layout.primaries().contains(host))
+            .forEach(regions::onFreed);
         view = new View(layout, region);
         failed.region.close();
       }

@@ -4,11 +4,29 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A file that spans hosts is removed. */
 class RemovedPartsTest extends WorstMoments {
+  @Test
+  void theNextFileFindsTheRoomAtOnce() {
+    cluster.addAll(3, 8 << 20, "dirsync");
+    Program program = new Program(cluster.nodes.get(0).node());
+    for (int round = 0; round < 2; round++) {
+      InodeId file = makeFile(program.node, InodeId.ROOT);
+      try (OpenFile open = open(program.node, file)) {
+        for (long block = 0; block < 320; block++) {
+          program.write(open, block << 16, 1 << 16, 1, false);
+        }
+      }
+      assertThat(cluster.consensus.layoutOf(file).parts()).hasSize(3);
+      cluster.awaitRenewals();
+      program.node.files().unlink(InodeId.ROOT, NAME);
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void allHostsFreeTheirPartsAtOnce(boolean whileOpen) {
