@@ -7,6 +7,7 @@ import io.regionfs.posix.ShellWords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 
@@ -52,6 +53,31 @@ final class KubeCluster {
         + sh("kubectl -n regionfs get pod -o name -l app.kubernetes.io/component=%s --field-selector spec.nodeName=node-%d"
                 .formatted(component, node))
             .strip();
+  }
+
+  List<Integer> nodes() throws Exception {
+    return sh("kubectl get node -o name")
+        .lines()
+        .map(name -> Integer.valueOf(name.replace("node/node-", "")))
+        .toList();
+  }
+
+  /** Starts a pod that requests all the node's remaining processor time, and uses all it gets. */
+  void occupy(int node) throws Exception {
+    int processors =
+        Integer.parseInt(
+            sh("kubectl get node node-" + node + " -o jsonpath={.status.allocatable.cpu}"));
+    int requested =
+        Integer.parseInt(
+            sh("kubectl describe node node-"
+                    + node
+                    + " | awk '$1 == \"cpu\" { print $2 ~ /m/ ? $2 + 0 : $2 * 1000 }'")
+                .strip());
+    start(
+        pod("busy-" + node, node, "emptyDir: {}", "yes >/dev/null & ".repeat(processors) + "wait")
+            .replace(
+                "limits: {memory: 48Mi}",
+                "requests: {cpu: " + (1000 * processors - requested) + "m}"));
   }
 
   String regionfs(String arguments) throws Exception {

@@ -7,13 +7,13 @@ import static io.regionfs.testing.Polling.awaitPassed;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.Json;
+import io.regionfs.model.Release;
+import io.regionfs.posix.ShellWords;
 import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
@@ -53,7 +53,6 @@ class KubernetesIT {
           + " --set node.updateStrategy.rollingUpdate.maxUnavailable=2 ";
 
   private final KubeCluster kube = new KubeCluster();
-  private final Map<String, Integer> pausesSeen = new TreeMap<>();
 
   @BeforeAll
   void install() throws Exception {
@@ -135,44 +134,35 @@ class KubernetesIT {
   @Tag("quick")
   @Order(3)
   void programsOutliveThePodsOfTheChart() throws Exception {
-    String claim = kube.claim("steady", "64Mi");
-    for (int node = 1; node <= 2; node++) { // so the log's home is node 1
-      String name = "on-" + node;
-      kube.start(pod(name, node, claim, "exec python3 /srv/steady.py"));
-      await(() -> kube.sh("kubectl logs " + name).contains("running"));
-    }
+    SteadyPods programs = new SteadyPods(kube, kube.nodes());
     for (String component : List.of("node", "driver")) {
       for (int round = 0; round < Rounds.of(1, 20); round++) {
         kube.sh("kubectl delete " + kube.podOf(component, 1));
         kube.awaitReady(component, 1);
       }
-      report("deletions of the pod of the " + component);
+      programs.assertUnharmedBy("deletions of the pod of the " + component);
     }
     for (int round = 0; round < Rounds.of(0, 1); round++) {
-      crashAndUpgrade();
+      crashAndUpgrade(programs);
     }
-    assertThat(kube.inPod("on-2", "flock -n -E 9 /v/on-1.lock true").exit()).isEqualTo(9);
-    for (String name : pausesSeen.keySet()) {
-      kube.inPod(name, "touch /tmp/stop");
-      assertThat(kube.sh("kubectl logs -f " + name)).endsWith("all records are there once\n");
-    }
+    programs.stopAndCheck();
   }
 
-  private void crashAndUpgrade() throws Exception {
+  private void crashAndUpgrade(SteadyPods programs) throws Exception {
     for (int round = 0; round < 3; round++) { // the kubelet's back-off grows beyond the lease
       kill(kube.podOf("node", 1));
     }
-    report("kills of the node's container");
+    programs.assertUnharmedBy("kills of the node's container");
     String before = kube.sh(SECRET);
     kube.sh(UPGRADE + "--set meta.cpu=90m,node.overhead=512Mi,node.memory=1Gi");
     assertThat(kube.sh(SECRET)).isEqualTo(before);
-    report("helm upgrade");
+    programs.assertUnharmedBy("helm upgrade");
     long leader =
         (Long)
             Objects.requireNonNull(
                 Json.parseObject(kube.regionfs("meta status --json")).get("leader"));
     kill("-n regionfs pod/regionfs-meta-" + (leader - 1));
-    report("a killed leader");
+    programs.assertUnharmedBy("a killed leader");
   }
 
   /**
@@ -181,35 +171,13 @@ class KubernetesIT {
    */
   private void kill(String pod) throws Exception {
     String get = "kubectl get " + pod + " -o jsonpath=";
-    String container = killContainer(pod);
-    await(() -> !kube.sh(get + "{..containerStatuses[0].containerID}").equals(container));
-    kube.sh("kubectl wait --for=condition=Ready --timeout=2m " + pod);
-    kube.awaitReady("node", 1);
-  }
-
-  /** Returns the container's id. */
-  private String killContainer(String pod) throws Exception {
-    String get = "kubectl get " + pod + " -o jsonpath=";
     String container = kube.sh(get + "{..containerStatuses[0].containerID}");
     kube.onNode(
         Integer.parseInt(kube.sh(get + "{.spec.nodeName}").replace("node-", "")),
         "ctr -n k8s.io tasks kill -a -s KILL " + container.replace("containerd://", ""));
-    return container;
-  }
-
-  private void report(String what) throws Exception {
-    for (String name : List.of("on-1", "on-2")) {
-      List<String> lines = kube.sh("kubectl logs " + name).lines().toList();
-      assertThat(lines).as(what).allMatch(line -> line.matches("running|pause .*"));
-      double longest =
-          lines.stream()
-              .skip(pausesSeen.getOrDefault(name, 1))
-              .mapToDouble(line -> Double.parseDouble(line.replace("pause ", "")))
-              .max()
-              .orElse(0);
-      pausesSeen.put(name, lines.size());
-      System.out.printf("longest pause %s, %s: %.2f s%n", name, what, longest);
-    }
+    await(() -> !kube.sh(get + "{..containerStatuses[0].containerID}").equals(container));
+    kube.sh("kubectl wait --for=condition=Ready --timeout=2m " + pod);
+    kube.awaitReady("node", 1);
   }
 
   @Test
@@ -342,33 +310,42 @@ class KubernetesIT {
 
   @Test
   @Order(8)
-  void aFullAndBusyNodeKeepsItsGuardAndItsMount() throws Exception {
+  void programsOutliveThePodsOfFullAndBusyNodes() throws Exception {
+    awaitGuarded();
+    SteadyPods programs = new SteadyPods(kube, kube.nodes());
+    for (int node : kube.nodes()) {
+      kube.occupy(node);
+    }
+    kill(kube.podOf("node", 1));
+    programs.assertUnharmedBy("a kill on a busy node");
+    kube.sh(UPGRADE + "--wait=false --set node.overhead=768Mi");
+    awaitRollout();
+    programs.assertUnharmedBy("helm upgrade on busy nodes");
+    kube.sh("kubectl get pod busy-1 busy-2"); // not preempted
+    programs.stopAndCheck();
+  }
+
+  private void awaitRollout() throws Exception {
+    for (String workload : List.of("sts/regionfs-meta", "ds/regionfs-driver", "ds/regionfs-node")) {
+      awaitPassed(() -> kube.sh("kubectl -n regionfs rollout status --timeout=1m " + workload));
+    }
+    for (int node : kube.nodes()) {
+      kube.awaitReady("node", node);
+      kube.awaitReady("driver", node);
+    }
+  }
+
+  @Test
+  @Order(8)
+  void theDrainOfAFullAndBusyNodeWaits() throws Exception {
     kube.awaitReady("guard", 2);
     kube.sh(DRAIN);
-    int processors =
-        Integer.parseInt(kube.sh("kubectl get node node-2 -o jsonpath={.status.allocatable.cpu}"));
-    int requested =
-        Integer.parseInt(
-            kube.sh("kubectl describe node node-2 | awk '$1 == \"cpu\" { print $2 + 0 }'").strip());
-    String spin =
-        "until [ -e /tmp/go ]; do sleep 1; done; for i in $(seq %d); do timeout 50 yes >/dev/null & done; "
-            .formatted(processors);
-    kube.start(
-        pod("all", 2, "emptyDir: {}", spin + IDLE)
-            .replace(
-                "limits: {memory: 48Mi}",
-                "requests: {cpu: " + (1000 * processors - requested) + "m}"));
+    kube.occupy(2);
     kube.sh("kubectl uncordon node-2");
     awaitGuarded();
     kube.onNode(2, "echo bytes >" + MOUNT + "/only");
     assertThat(homeOf("only")).isEqualTo("node-2");
 
-    kube.inPod("all", "touch /tmp/go; sleep 1").succeeded();
-    killContainer(kube.podOf("node", 2));
-    long start = System.nanoTime();
-    kube.onNode(2, "cd " + MOUNT + "; mkdir back; rmdir back");
-    System.out.printf(
-        "pause after a kill on a busy node: %.1f s%n", (System.nanoTime() - start) / 1e9);
     kube.sh(DRAIN + "--force");
     assertThat(homeOf("only")).isEqualTo("node-1");
     kube.onNode(1, "rm " + MOUNT + "/only");
@@ -418,6 +395,41 @@ class KubernetesIT {
             + " | kubectl -n regionfs create secret generic regionfs-secret --from-file=secret=/dev/stdin");
     kube.sh(UPGRADE);
     assertThat(kube.sh(SECRET)).isEqualTo(before);
+  }
+
+  @Test
+  @Order(10)
+  void aPodWithAWrongSecretIsNotReadyAndGetsNoMount() throws Exception {
+    SteadyPods programs = new SteadyPods(kube, kube.nodes());
+    kube.sh(
+        "kubectl -n regionfs create secret generic wrong --from-literal=secret=" + "2b".repeat(32));
+    try {
+      giveDriversTheSecret("wrong", "OnDelete");
+      kube.sh("kubectl delete " + kube.podOf("driver", 2));
+      awaitTroubleOfDriver("no metadata service takes this host");
+      kube.sh("kubectl wait --for=condition=Ready=false " + kube.podOf("driver", 2));
+      kube.sh("kubectl delete --wait=false " + kube.podOf("node", 2));
+      awaitTroubleOfDriver("the new one cannot start");
+      kube.inPod("on-2", "mkdir /v/served").succeeded();
+    } finally {
+      giveDriversTheSecret("regionfs-secret", "RollingUpdate");
+      kube.sh("kubectl -n regionfs delete secret wrong");
+    }
+    awaitRollout();
+    programs.stopAndCheck();
+  }
+
+  private void giveDriversTheSecret(String name, String strategy) throws Exception {
+    kube.sh(
+        "kubectl -n regionfs patch ds regionfs-driver -p 'spec: {updateStrategy: {type: %s}, template: {spec: {volumes: [{name: secret, secret: {secretName: %s}}]}}}'"
+            .formatted(strategy, name));
+  }
+
+  private void awaitTroubleOfDriver(String text) {
+    awaitPassed(
+        () ->
+            assertThat(kube.inPod(kube.podOf("driver", 2), "cat /tmp/trouble").out())
+                .contains(text));
   }
 
   @Test
@@ -511,11 +523,9 @@ class KubernetesIT {
   }
 
   private void assertNothingIsLeft() throws Exception {
-    for (String node : kube.sh("kubectl get node -o name").lines().toList()) {
+    for (int node : kube.nodes()) {
       assertThat(
-              kube.onNode(
-                  Integer.parseInt(node.replace("node/node-", "")),
-                  "grep regionfs-csi /proc/mounts || :; ls -A /dev/shm/regionfs-csi"))
+              kube.onNode(node, "grep regionfs-csi /proc/mounts || :; ls -A /dev/shm/regionfs-csi"))
           .isEmpty();
     }
     awaitPassed(
@@ -531,6 +541,39 @@ class KubernetesIT {
         () -> assertThat(kube.sh("kubectl -n regionfs get pod")).contains("ErrImageNeverPull"));
     kube.sh(
         "helm uninstall regionfs -n regionfs --no-hooks --wait; kubectl -n regionfs delete pvc -l app.kubernetes.io/name=regionfs");
+    assertNothingIsLeft();
+  }
+
+  @Test
+  @Order(16)
+  void theFirstChartIsUpgradedWithItsValuesUnderPrograms() throws Exception {
+    kube.sh(
+        "ln -s " + ShellWords.quote(System.getProperty("regionfs.kubernetes.first")) + " first");
+    kube.kube("load", kube.sh("realpath first/*.oci.tar").strip());
+    kube.sh(
+        "helm install regionfs first/*.tgz -n regionfs --wait --set node.memory=256Mi,monitoring.enabled=true --set-string storageClasses.regionfs.parameters.replicas=2");
+    assertThat(kube.regionfs("--version")).contains("0.4.0");
+    String secret = kube.sh(SECRET);
+    SteadyPods programs = new SteadyPods(kube, kube.nodes());
+    String sums =
+        kube.inPod("on-1", "mkdir /v/d; cd /v/d; head -c 8M /dev/urandom | split -b 64K; md5sum *")
+            .succeeded()
+            .out();
+
+    kube.sh(UPGRADE + "--wait=false"); // which also keeps the defaults of the first chart
+    awaitRollout();
+
+    programs.assertUnharmedBy("the upgrade from 0.4.0");
+    assertThat(kube.regionfs("host list --json"))
+        .contains(Release.version())
+        .doesNotContain("0.4.0");
+    assertThat(kube.sh(SECRET)).isEqualTo(secret);
+    for (int node : kube.nodes()) {
+      assertThat(kube.inPod("on-" + node, "cd /v/d; md5sum *").out()).isEqualTo(sums);
+    }
+    programs.stopAndCheck();
+    kube.removeWorkloads();
+    kube.sh("helm uninstall regionfs -n regionfs --wait");
     assertNothingIsLeft();
   }
 
