@@ -288,12 +288,31 @@ def mounts() -> Iterator[Path]:
         shutil.rmtree(work, ignore_errors=True)
 
 
+def arguments(work: Path, host: str, address: str, service: str | None) -> list[str]:
+    own = [str(work / host), "--listen", address, "--name", host, "--memory", "128M", "--state-dir", str(work / f"state-{host}")]
+    return own + (["--meta", service] if service else [])
+
+
 def mount(work: Path, host: str, service: str | None, options: str, launcher: str = REGIONFS) -> str:
     """Returns the host's address. Without a service, the host runs one."""
     address = free_address()
-    own = ["--listen", address, "--name", host, "--memory", "128M", "--state-dir", work / f"state-{host}", "-o", options]
-    run(launcher, "mount", work / host, *own, *(["--meta", service] if service else []))
+    run(launcher, "mount", *arguments(work, host, address, service), "-o", options)
     return address
+
+
+@contextlib.contextmanager
+def supervised(work: Path, host: str, service: str) -> Iterator[None]:
+    """Mounts as the node's pod of Kubernetes does."""
+    command = [REGIONFS, "csi", "mount", "--standalone", "--", *arguments(work, host, free_address(), service)]
+    with (work / "supervisor.log").open("w") as log, subprocess.Popen(command, stdout=log, stderr=log) as supervisor:
+        try:
+            deadline = time.monotonic() + PATIENCE
+            while not any(work.glob("run/*.supervisor")):
+                expect((supervisor.poll(), time.monotonic() < deadline), (None, True))
+                time.sleep(0.1)
+            yield
+        finally:
+            supervisor.kill()
 
 
 def node_of(work: Path, mount: Path) -> int:
@@ -333,6 +352,22 @@ def kill_during_large_write(node: int, file: int) -> None:
     expect(os.pread(file, LARGE, 0), block)
 
 
+def starve_successor(work: Path, seconds: float) -> None:
+    """Kills the node, and stops the next one before it can make a call."""
+    note = next(work.glob("run/*.holder"))
+    node = node_of(work, work / "a")
+    os.kill(node, signal.SIGKILL)
+    deadline = time.monotonic() + PATIENCE
+    while (successor := int(note.read_text().split()[1])) == node:
+        expect(time.monotonic() < deadline, True)
+        time.sleep(0.005)
+    os.kill(successor, signal.SIGSTOP)
+    try:
+        time.sleep(seconds)
+    finally:
+        os.kill(successor, signal.SIGCONT)
+
+
 def hurt(options: argparse.Namespace, work: Path, workers: list[Worker]) -> None:
     a, b = work / "a", work / "b"
     # Before the programs start: beside them, so many calls in a row take most of a short run.
@@ -349,7 +384,9 @@ def hurt(options: argparse.Namespace, work: Path, workers: list[Worker]) -> None
     pauses: dict[str, list[float]] = {}
     for fault in faults:
         time.sleep(random.uniform(1, 1.5))
-        if fault == "kill":
+        if fault == "kill" and options.starve:
+            pause = pause_of(work, a, lambda: starve_successor(work, options.starve))
+        elif fault == "kill":
             pause = pause_of(work, a, lambda: kill_during_large_write(node_of(work, a), overwritten))
         else:
             pause = pause_of(work, a, lambda: run(REGIONFS, "restart", a))
@@ -374,6 +411,7 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     parser.add_argument("--rest", type=float, default=0.002, help="seconds between two steps of a program")
     parser.add_argument("--victim-has-metadata", action="store_true", help="instead of host B")
+    parser.add_argument("--starve", type=float, help="A gets a supervisor, and each successor of a kill stops for so long")
     parser.add_argument("--first", default=REGIONFS, help="the launcher of the release that mounts A")
     parser.add_argument("-o", default="restart", help="mount options of A")
     options = parser.parse_args()
@@ -381,9 +419,12 @@ def main() -> int:
     random.seed(options.seed)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     workers: list[Worker] = []
+    supervisor = contextlib.ExitStack()
     with mounts() as work:
         try:
-            if options.victim_has_metadata:
+            if options.starve:
+                supervisor.enter_context(supervised(work, "a", mount(work, "b", None, "")))
+            elif options.victim_has_metadata:
                 mount(work, "b", mount(work, "a", None, options.o, options.first), "")
             else:
                 mount(work, "a", mount(work, "b", None, ""), options.o, options.first)
@@ -391,12 +432,13 @@ def main() -> int:
             return 0
         except (AssertionError, OSError, subprocess.TimeoutExpired) as failure:
             print(f"FAILED: {failure}", flush=True)
-            for log in sorted(work.glob("state-*/*.log")):
+            for log in [*sorted(work.glob("state-*/*.log")), *work.glob("*.log")]:
                 print(f"--- {log}", *log.read_text().splitlines()[-25:], sep="\n", flush=True)
             return 3 if isinstance(failure, (TimeoutError, subprocess.TimeoutExpired)) else 1
         finally:
             for worker in workers:
                 worker.process.kill()
+            supervisor.close()
 
 
 if __name__ == "__main__":

@@ -89,6 +89,9 @@ final class Succession {
     long parent = ProcessHandle.current().parent().map(ProcessHandle::pid).orElse(0L);
     long start = Processes.startOf(parent);
     var unused = options.fuseOptions(); // refuses what this user may not ask for
+    if (!options.ownsCluster()) {
+      new ServiceRoute(options).probe(); // the secret's file may have changed
+    }
     Rehearsal.run(options);
     System.out.println(Launch.WARM);
     System.out.flush();

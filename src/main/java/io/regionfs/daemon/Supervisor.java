@@ -92,6 +92,7 @@ public final class Supervisor {
   private final RunningMounts running = new RunningMounts(runtime);
   private volatile boolean leaving;
   private final KeptConnection connection;
+  private final LeaseKeeper lease;
   private @Nullable ProcessHandle child;
   private long nextAttempt = System.nanoTime();
   private String failure = "";
@@ -112,7 +113,9 @@ public final class Supervisor {
     this.launch = new Launch(program, false, ProcessHandle.current().pid());
     this.standsIn = standsIn;
     this.orchestrator = orchestrator;
-    this.connection = new KeptConnection(running.watchdogNote(options.mountPoint()), standsIn);
+    Path note = running.watchdogNote(options.mountPoint());
+    this.connection = new KeptConnection(note, standsIn);
+    this.lease = new LeaseKeeper(options, () -> node().isEmpty() && KeptConnection.exists(note));
   }
 
   /** Has {@link #run} return as soon as the mount can do without this container. */
@@ -121,6 +124,7 @@ public final class Supervisor {
   }
 
   public void run() throws IOException, InterruptedException {
+    lease.start();
     try (SupervisorLocks locks = new SupervisorLocks(runtime.resolve("supervisors"))) {
       while (step(locks)) {
         TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
@@ -148,7 +152,7 @@ public final class Supervisor {
     } catch (IOException | CommandException e) {
       failure = String.valueOf(e.getMessage());
       LOG.warn("{}", failure);
-      orchestrator.report(failure);
+      report(failure);
       nextAttempt = System.nanoTime() + RETRY.toNanos() * Math.min(++failures, LONGEST_RETRY);
       return true;
     } finally {
@@ -174,6 +178,10 @@ public final class Supervisor {
     }
   }
 
+  private void report(String trouble) {
+    orchestrator.report(trouble.isEmpty() ? lease.trouble() : trouble);
+  }
+
   private boolean isLast() {
     return leaving && orchestrator.departure() != Departure.HAND_OVER;
   }
@@ -182,7 +190,7 @@ public final class Supervisor {
       throws IOException, InterruptedException {
     Optional<ProcessHandle> successor = relieveWatchdog();
     if (successor.isPresent()) {
-      orchestrator.report(RESTARTING);
+      report(RESTARTING);
       awaitServing(successor.get());
       return true;
     }
@@ -190,7 +198,7 @@ public final class Supervisor {
     boolean here = held && note.waiter() == launch.waiter();
     locks.set(Flag.OFFER, here && (leaving || standsIn));
     if (here) {
-      orchestrator.report(
+      report(
           leaving
               ? "waits for the other pod of this host to take the mount over"
               : node().isPresent() ? "" : RESTARTING);
@@ -224,11 +232,11 @@ public final class Supervisor {
             : !standsIn && !locks.isSetByAnother(Flag.CONNECTION);
     if (!needed) {
       boolean ready = held ? standsIn && connection.isOpen() : served;
-      orchestrator.report(ready ? "" : failure.isEmpty() ? "waits for the mount" : failure);
+      report(ready ? "" : failure.isEmpty() ? "waits for the mount" : failure);
     } else if (!orchestrator.obstacle().isEmpty()) {
-      orchestrator.report(orchestrator.obstacle());
+      report(orchestrator.obstacle());
     } else if (isDue()) {
-      orchestrator.report(failure.isEmpty() ? "starts the node" : failure);
+      report(failure.isEmpty() ? "starts the node" : failure);
       if (served) {
         takeOver();
       } else {
@@ -244,7 +252,7 @@ public final class Supervisor {
   private void startAfterCrash() throws IOException, InterruptedException {
     hasTried = true;
     LOG.warn("No node serves the mount: this container starts one");
-    orchestrator.report(failure.isEmpty() ? RESTARTING : failure);
+    report(failure.isEmpty() ? RESTARTING : failure);
     awaitServing(
         Descriptors.startWith(command(Launch.AFTER_CRASH), connection.descriptor(), STDIN)
             .toHandle());

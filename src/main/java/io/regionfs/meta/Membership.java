@@ -80,6 +80,7 @@ public final class Membership implements AutoCloseable {
   private final Identity identity;
   private final JoinReply joined;
   private final Workers renewals;
+  private final CompletableFuture<Void> started = new CompletableFuture<>();
 
   /** A thread of their own, because callbacks may take long and renewals must not wait for them. */
   private final Workers callbacks;
@@ -208,6 +209,21 @@ public final class Membership implements AutoCloseable {
     this.metadata = metadata;
     this.identity = identity;
     this.joined = join(0, resumption);
+    if (resumption != null) {
+      renewals.execute(this::keepLeaseUntilStarted);
+    }
+  }
+
+  /** A successor may need longer than a lease to open its memory and to send its journal. */
+  private void keepLeaseUntilStarted() {
+    RestartNotices notices = new RestartNotices(metadata, identity.key);
+    try {
+      while (!renewals.isClosed() && !environment.await(started, RestartNotices.PERIOD)) {
+        notices.send();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // this object is closed
+    }
   }
 
   /**
@@ -411,6 +427,7 @@ public final class Membership implements AutoCloseable {
    */
   public void start(Supplier<Load> load, Listener listener) {
     renew(load, listener, Runnable::run);
+    started.complete(null);
     renewals.execute(() -> renewUntilEnded(load, listener));
   }
 

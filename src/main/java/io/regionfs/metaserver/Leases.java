@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
  * them: a new leader gives every member a fresh lease.
  */
 final class Leases {
+  /** For so many leases after its own last sign of life, others wait for a restarting node. */
+  private static final int LEASES_PER_RESTART = 6;
+
   private final Duration length;
   private final Term term;
   private final Map<Integer, Lease> byNode = new HashMap<>();
@@ -24,8 +27,13 @@ final class Leases {
    * Times are those of {@link Term#now}.
    *
    * @param renewed when the node itself asked for it last; null: not since this replica leads
+   * @param extended when it was last said to be restarting; otherwise the start
    */
-  private record Lease(long start, Renew load, @Nullable Long renewed) {}
+  private record Lease(long start, Renew load, @Nullable Long renewed, long extended) {
+    Lease(long start, Renew load, @Nullable Long renewed) {
+      this(start, load, renewed, start);
+    }
+  }
 
   /**
    * @param expired is told of each node whose lease has ended by time
@@ -52,6 +60,16 @@ final class Leases {
   boolean renew(Renew renew) {
     long now = term.now();
     return byNode.replace(renew.getNode(), new Lease(now, renew, now)) != null;
+  }
+
+  /** For a node whose successor is starting. A lease that has ended stays so. */
+  void extend(int node) {
+    Lease lease = byNode.get(node);
+    if (lease != null) {
+      long latest = lease.start + (LEASES_PER_RESTART - 1) * length.toNanos();
+      byNode.put(
+          node, new Lease(lease.start, lease.load, lease.renewed, Math.min(term.now(), latest)));
+    }
   }
 
   /** The time since the node's lease was granted or renewed; null if it has none. */
@@ -90,12 +108,12 @@ final class Leases {
     }
     List<Integer> over =
         byNode.entrySet().stream()
-            .filter(lease -> now - lease.getValue().start > length.toNanos())
+            .filter(lease -> now - lease.getValue().extended > length.toNanos())
             .map(Map.Entry::getKey)
             .sorted()
             .toList();
     over.forEach(byNode::remove);
-    byNode.values().stream().mapToLong(Lease::start).min().ifPresent(alarm::watch);
+    byNode.values().stream().mapToLong(Lease::extended).min().ifPresent(alarm::watch);
     over.forEach(expired::accept);
   }
 

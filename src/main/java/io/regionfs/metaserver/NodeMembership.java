@@ -183,6 +183,15 @@ final class NodeMembership {
     return Reply.newBuilder().setRenewed(answer).build();
   }
 
+  /** This grants the node nothing, so it needs no barrier. */
+  Reply onRestarting(long key) {
+    Nodes.Member member = replica.<Nodes.@Nullable Member>read(names -> names.nodes().withKey(key));
+    if (member != null) {
+      leases.extend(member.id());
+    }
+    return FixedReplies.DONE;
+  }
+
   /** If the command fails, the next renewal repeats it. */
   private void endLapsedWrites(Renew renew) {
     int node = renew.getNode();

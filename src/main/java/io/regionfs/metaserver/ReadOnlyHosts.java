@@ -11,6 +11,7 @@ import io.regionfs.proto.Membership;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,15 +73,20 @@ final class ReadOnlyHosts {
     return switch (membership.getMembershipCase()) {
       case JOIN -> membership.getJoin().getReadOnly();
       case RENEW -> isReadOnly(membership.getRenew().getNode());
+      case RESTARTING -> isReadOnly(nodes -> nodes.withKey(membership.getRestarting()));
       case LEAVE -> isReadOnly(membership.getLeave());
       case MEMBERSHIP_NOT_SET -> false;
     };
   }
 
   private boolean isReadOnly(int node) {
+    return isReadOnly(nodes -> nodes.find(node));
+  }
+
+  private boolean isReadOnly(Function<Nodes, Nodes.@Nullable Member> which) {
     return replica.read(
         namespace -> {
-          Nodes.@Nullable Member member = namespace.nodes().find(node);
+          Nodes.@Nullable Member member = which.apply(namespace.nodes());
           return member != null && member.identity().getReadOnly();
         });
   }

@@ -43,7 +43,7 @@ final class ReplacedProcesses {
       case JOIN -> 0;
       case RENEW -> membership.getRenew().getNode();
       case LEAVE -> membership.getLeave();
-      case MEMBERSHIP_NOT_SET -> request.getSender().getNode();
+      case RESTARTING, MEMBERSHIP_NOT_SET -> request.getSender().getNode();
     };
   }
 }

@@ -165,6 +165,8 @@ final class RequestRouter {
           now.barrier()
               .thenApply(passed -> now.members().renew(membership.getRenew()))
               .thenApply(reply -> now.evictions().renewed(membership.getRenew(), reply));
+      case RESTARTING ->
+          CompletableFuture.completedFuture(now.members().onRestarting(membership.getRestarting()));
       case LEAVE -> now.members().leave(membership.getLeave());
       case MEMBERSHIP_NOT_SET -> refuse(Errno.EINVAL, "unknown membership call");
     };

@@ -148,6 +148,31 @@ class RestartIT {
 
   /** Java 25 starts the watchdog by fork(2). A killed process cannot resolve a page fault. */
   @Test
+  void aNodeGoesOnIfItsSuccessorHasAWrongSecret(@TempDir Path directory) throws Exception {
+    Path secret = Files.writeString(Files.createTempFile(directory, "secret", ""), "1a".repeat(32));
+    String service = FabricUnderTest.address() + ":" + ClusterFixture.freePort(18_950);
+    Path second = mounts.newMountPoint("second");
+    mounts
+        .mount(
+            mnt,
+            "--secret-file",
+            Files.copy(secret, directory.resolve("of-service")),
+            "--listen",
+            service)
+        .succeeded();
+    mounts.mount(second, "--secret-file", secret, "--meta", service).succeeded();
+    RunningMounts.Entry before = mounts.node(second);
+    Files.writeString(secret, "2b".repeat(32));
+
+    assertThat(mounts.regionfs("restart", second).err()).contains("goes on", "secret");
+
+    assertThat(before.isRunning()).isTrue();
+    Files.createDirectory(second.resolve("served"));
+    mounts.discard(second).succeeded();
+    mounts.discard(mnt).succeeded();
+  }
+
+  @Test
   void aForkDoesNotWriteProtectTheBuffersOfRequests() throws Exception {
     mounts.mount(mnt, "-o", "restart").succeeded();
     assertThat(Files.readString(Path.of("/proc/" + mounts.node(mnt).pid() + "/smaps")))

@@ -343,6 +343,8 @@ final class Faults {
                 host.name + " cannot send to " + peer.name,
                 network.cut(host.name, peer.name),
                 scheduler.someNanos(Duration.ofMillis(100), Duration.ofSeconds(5)));
+          } else if (host instanceof NodeHost node && scheduler.oneIn(4)) {
+            restartSlowly(node);
           } else {
             lose(host, "is dead", host::start);
           }
@@ -354,6 +356,17 @@ final class Faults {
         lasting("messages are lost", () -> network.loseOneIn(0));
       }
     }
+  }
+
+  private void restartSlowly(NodeHost host) {
+    Runnable silence = host.announceSuccessor();
+    lasting(
+        host + " is dead, and keeps its lease",
+        () -> {
+          silence.run();
+          host.start();
+        },
+        3 * someDuration());
   }
 
   private void lasting(String fault, Runnable cure) {

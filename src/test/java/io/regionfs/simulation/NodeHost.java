@@ -11,11 +11,13 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.RestartNotices;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.ProcessSite;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.threads.Workers;
 import io.regionfs.verbs.FabricListener;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -55,6 +57,7 @@ public final class NodeHost extends Host {
   }
 
   private final SimulatedCluster cluster;
+  private final long key = address.getPort();
   private final long memoryBytes;
   private final MountFlags flags;
   private Consumer<Node> programs = node -> {};
@@ -138,7 +141,7 @@ public final class NodeHost extends Host {
     MountRecords records = lifetimes.add("records", MountRecords.inMemory(started));
     lifetimes.add("calls", transports.calls().serve(address, dispatcher));
     FabricListener listener = lifetimes.add("memory", transports.fabric().listen(data));
-    long key = address.getPort();
+
     ProcessSite site =
         ProcessSite.newBuilder()
             .setLock(boots + 1)
@@ -196,6 +199,20 @@ public final class NodeHost extends Host {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** Sends the notices of a supervisor, until the result is run. */
+  Runnable announceSuccessor() {
+    Transports supervisor = cluster.addOutsider("supervisor of " + name);
+    Workers sender = new Workers(supervisor.environment(), "notices", 1);
+    sender.execute(
+        () -> announce(new RestartNotices(supervisor.metadata(cluster.service()), key), sender));
+    return sender::close;
+  }
+
+  private static void announce(RestartNotices notices, Workers sender) {
+    notices.send();
+    sender.schedule(RestartNotices.PERIOD, () -> announce(notices, sender));
   }
 
   /** Ends the node in order, as an unmount does. The calling thread waits for it. */

@@ -122,6 +122,11 @@ public final class NodeState {
     return identity.key();
   }
 
+  /** For a process that does not own the directory. Empty: no node has started there. */
+  public static Optional<Long> keyIn(Path directory) throws IOException {
+    return Optional.ofNullable(Identity.find(directory, "restore it")).map(Identity::key);
+  }
+
   /**
    * What lets the metadata service tell a restart of this node from a clone. To be called with the
    * state directory locked.
