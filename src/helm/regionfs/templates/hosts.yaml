@@ -89,7 +89,11 @@ spec:
           # No liveness probe: on an overloaded host it could kill both pods, and so the mount.
           readinessProbe:
             exec:
-              command: [sh, -c, "cat /tmp/trouble 2>/dev/null || echo starts; test -e /tmp/trouble -a ! -s /tmp/trouble"]
+              command:
+                - sh
+                - -c
+                # /tmp outlives a killed container. The kubelet makes the termination log anew for the next one.
+                - test ! /dev/termination-log -nt /tmp/trouble && cat /tmp/trouble 2>/dev/null || { echo starts; exit 1; }; test ! -s /tmp/trouble
             periodSeconds: 3
             timeoutSeconds: 5
           resources:

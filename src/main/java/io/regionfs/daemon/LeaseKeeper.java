@@ -23,7 +23,7 @@ final class LeaseKeeper {
   private static final Logger LOG = LoggerFactory.getLogger(LeaseKeeper.class);
   private static final Duration PERIOD = RestartNotices.PERIOD;
   private static final long NOBODY = 0;
-  private static final String UNREACHED = "this pod has not reached the metadata service";
+  private static final String UNREACHED = "has not reached the metadata service";
 
   private final NodeOptions options;
   private final ServiceRoute route;

@@ -176,7 +176,12 @@ class KubernetesIT {
         Integer.parseInt(kube.sh(get + "{.spec.nodeName}").replace("node-", "")),
         "ctr -n k8s.io tasks kill -a -s KILL " + container.replace("containerd://", ""));
     await(() -> !kube.sh(get + "{..containerStatuses[0].containerID}").equals(container));
-    kube.sh("kubectl wait --for=condition=Ready --timeout=2m " + pod);
+    kube.sh("kubectl wait --for=condition=Ready --timeout=5m " + pod);
+    if (pod.contains("regionfs-node")) {
+      assertThat(kube.sh("kubectl logs " + pod))
+          .as("the new container's log")
+          .contains("This pod: ready");
+    }
     kube.awaitReady("node", 1);
   }
 
