@@ -99,7 +99,7 @@ spec:
           resources:
             {{- if $driver }}
             # No limit: while it stands in, it uses the memory that the node's pod has requested. Processor time is not passed on so.
-            requests: {cpu: {{ $node.driverCpu | default $node.cpu | quote }}, memory: 128Mi}
+            requests: {cpu: {{ $node.driverCpu | default $node.cpu | quote }}, memory: 192Mi}
             {{- else }}
             requests: {cpu: {{ quote $node.cpu }}, memory: {{ add $lent $overhead }}Mi}
             limits: {memory: {{ add $lent $overhead }}Mi}

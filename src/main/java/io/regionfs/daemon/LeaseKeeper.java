@@ -88,7 +88,6 @@ final class LeaseKeeper {
                 SystemEnvironment.ofProcess(),
                 replicas,
                 new MetadataClientOptions(PERIOD, PERIOD))) {
-
       do {
         new RestartNotices(metadata, key).send();
         Thread.sleep(PERIOD.toMillis());

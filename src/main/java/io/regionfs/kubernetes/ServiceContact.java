@@ -40,6 +40,8 @@ final class ServiceContact {
 
   /** Empty: none. */
   String trouble() {
-    return answered && !isLost() ? "" : "the mount waits for the metadata service" + failure;
+    return answered && !isLost()
+        ? ""
+        : "the metadata service is not reached through the mount" + failure;
   }
 }
