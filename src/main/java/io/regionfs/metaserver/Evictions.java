@@ -62,6 +62,7 @@ final class Evictions {
   private final EvictionIndex index = new EvictionIndex();
   private final HostRoom hosts;
   private final Evictor evictor;
+  private final AssumedOpens assumed;
   private final EvictionSweeper sweeper;
   private final Chore quotaReserve;
   private final Chore nextHomes;
@@ -89,6 +90,7 @@ final class Evictions {
     this.replica = replica;
     this.hosts = new HostRoom(term, parts.leases);
     this.evictor = new Evictor(term, replica, parts, index, nodes);
+    this.assumed = new AssumedOpens(term, replica, parts.leases, index);
     this.sweeper = new EvictionSweeper(term, replica, index, evictor, this::now);
     this.quotaReserve = new Chore();
     this.nextHomes = new Chore();
@@ -249,8 +251,7 @@ final class Evictions {
             .setHost(plan.host())
             .setFreeBytes(hosts.freeBytes(plan.host()) + chosen.bytes());
     if (chosen.victims().isEmpty()) {
-      boolean waits =
-          ask.getNeed() == RoomNeed.ROOM_NEED_AT_HOST && (chosen.closing() || sweeper.isBehind());
+      boolean waits = ask.getNeed() == RoomNeed.ROOM_NEED_AT_HOST && mayFindMore(chosen);
       return waits ? notYet() : result(room.build());
     }
     return evict(chosen, plan.host())
@@ -291,6 +292,11 @@ final class Evictions {
     return evictor.needs(inode);
   }
 
+  /** Whether the file is below a directory that evicts. */
+  boolean covers(long file) {
+    return needed && index.contains(file);
+  }
+
   boolean isNeeded() {
     return needed;
   }
@@ -301,10 +307,14 @@ final class Evictions {
     }
     Chosen chosen = choose(choice -> choice.forQuotas(operation));
     if (chosen.victims().isEmpty()) {
-      boolean waits = !chosen.enough() && (chosen.closing() || sweeper.isBehind());
+      boolean waits = !chosen.enough() && mayFindMore(chosen);
       return waits ? notYet() : result(chosen.enough());
     }
     return evict(chosen, 0).thenCompose(any -> underQuotas(operation, choicesLeft - 1));
+  }
+
+  private boolean mayFindMore(Chosen chosen) {
+    return chosen.closing() || sweeper.isBehind() || assumed.mayExist();
   }
 
   // ---- tasks
@@ -325,11 +335,18 @@ final class Evictions {
     return result;
   }
 
-  /** Repeats a task until it has a result, or the patience is over. Other tasks run in between. */
+  /**
+   * Repeats a task until it has a result, or the patience is over and no silent node is in the way.
+   * Other tasks run in between.
+   */
   private <T> CompletableFuture<T> attempts(
       Supplier<CompletableFuture<Optional<T>>> task, T otherwise) {
     return attemptsUntil(term.now() + PATIENCE_NANOS, task)
-        .thenApply(value -> value.orElse(otherwise));
+        .thenCompose(
+            value ->
+                value.isEmpty() && assumed.mayExist()
+                    ? assumed.ended().thenCompose(ended -> attempts(task, otherwise))
+                    : CompletableFuture.completedFuture(value.orElse(otherwise)));
   }
 
   private <T> CompletableFuture<Optional<T>> attemptsUntil(

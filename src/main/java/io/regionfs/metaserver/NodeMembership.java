@@ -30,6 +30,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -154,7 +155,7 @@ final class NodeMembership {
    * recall for too long stays a member, but the reply is EAGAIN, because its cache lease is not
    * renewed.
    */
-  Reply renew(Renew renew) {
+  Reply renew(Renew renew, LongPredicate evictable) {
     int node = renew.getNode();
     boolean renewed = leases.renew(renew);
     if (renewed && !caches.renewed(node)) {
@@ -172,7 +173,7 @@ final class NodeMembership {
     answer
         .setAlone(hasOnlyOne())
         .setAllowsLeasedOpens(true)
-        .addAllCountedOpens(caches.opens().toConfirm(node));
+        .addAllCountedOpens(caches.opens().toConfirm(node, evictable));
     if (answer.getAlone()) {
       sole.onToldAlone(node);
     }

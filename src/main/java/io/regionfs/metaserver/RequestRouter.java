@@ -163,7 +163,8 @@ final class RequestRouter {
       // The barrier prevents a replica that was deposed before the call from renewing a lease.
       case RENEW ->
           now.barrier()
-              .thenApply(passed -> now.members().renew(membership.getRenew()))
+              .thenApply(
+                  passed -> now.members().renew(membership.getRenew(), now.evictions()::covers))
               .thenApply(reply -> now.evictions().renewed(membership.getRenew(), reply));
       case RESTARTING ->
           CompletableFuture.completedFuture(now.members().onRestarting(membership.getRestarting()));

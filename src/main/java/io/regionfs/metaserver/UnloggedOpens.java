@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 
 /**
@@ -45,8 +46,8 @@ import java.util.function.Supplier;
  *
  * <p>A logged open may be one too many, because the node has closed the file meanwhile or never had
  * it open. So the reply to a renewal names it, and the node closes what it does not use. That reply
- * can be lost. But a needless open holds memory only if the file has no name, and these files are
- * named in every reply.
+ * can be lost. But a needless open holds memory only if the file has no name or may be evicted, and
+ * these files are named in every reply.
  */
 final class UnloggedOpens {
   private static final CompletableFuture<Void> NOW = CompletableFuture.completedFuture(null);
@@ -180,7 +181,7 @@ final class UnloggedOpens {
   }
 
   /** The opens that the reply to a node's renewal names. */
-  List<Long> toConfirm(int node) {
+  List<Long> toConfirm(int node, LongPredicate evictable) {
     List<Long> files = new ArrayList<>();
     Deque<Long> waiting = untold.get(node);
     while (waiting != null && !waiting.isEmpty() && files.size() < MOST_AT_ONCE) {
@@ -192,11 +193,11 @@ final class UnloggedOpens {
     if (!opensUnderLeases(node)) {
       return List.of();
     }
-    List<Long> nameless = replica.read(names -> EndangeredFiles.namelessOpenBy(names, node));
+    List<Long> kept = replica.read(names -> EndangeredFiles.keptBy(names, node, evictable));
     // From a random place, so that files in use cannot hide the others for ever.
-    int first = nameless.isEmpty() ? 0 : term.random().nextInt(nameless.size());
-    for (int i = 0; i < Math.min(nameless.size(), MOST_AT_ONCE); i++) {
-      files.add(nameless.get((first + i) % nameless.size()));
+    int first = kept.isEmpty() ? 0 : term.random().nextInt(kept.size());
+    for (int i = 0; i < Math.min(kept.size(), MOST_AT_ONCE); i++) {
+      files.add(kept.get((first + i) % kept.size()));
     }
     return files;
   }

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Directories that evict, with real nodes. {@code EvictCommandTest} has the rules. */
@@ -174,6 +175,32 @@ class EvictionTest {
 
     assertThat(files.stream().map(this::exists)).containsExactly(true, false, true, true);
     cluster.eventually(() -> assertThat(counts().getHits()).isGreaterThanOrEqualTo(1));
+  }
+
+  /** A new leader must assume that a silent host has each file open. */
+  @ParameterizedTest
+  @CsvSource({"4, 0, true", "0, 4, true", "0, 4, false", "0, 0, false"})
+  void writersWaitForASilentHostThatMayUseAllFiles(
+      int fileLimit, long sizeInFiles, boolean returns) {
+    limit(fileLimit, sizeInFiles * FILE_BYTES);
+    var unused = writeMany(alpha, cache, 3 * FILES_PER_HOST);
+    NodeHost reader = cluster.add(MEMORY_BYTES, "read_only_host");
+    cluster.awaitRenewals();
+    Runnable reconnect = cluster.network.isolate(reader.name);
+    cluster.consensus.elect();
+
+    var written = cluster.inBackground(() -> writeMany(alpha, cache, 3 * FILES_PER_HOST));
+    cluster.pass(Duration.ofSeconds(8));
+    if (returns) {
+      Runnable deliver =
+          cluster.network.holdReplies(
+              call -> call.from().equals(reader.name) && call.request().getMembership().hasRenew());
+      reconnect.run();
+      cluster.pass(Duration.ofMillis(1400)); // the reply that first names the opens comes too late
+      deliver.run();
+    }
+
+    cluster.join(written).get(3 * FILES_PER_HOST - 1).check(beta);
   }
 
   @Test

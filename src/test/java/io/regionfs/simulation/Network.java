@@ -208,7 +208,7 @@ public final class Network {
   }
 
   /** As {@link #hold}, for the replies. One that is still on its way at the end is lost. */
-  Runnable holdReplies(Predicate<Call> which) {
+  public Runnable holdReplies(Predicate<Call> which) {
     List<Runnable> held = new ArrayList<>();
     return holdIn(
         held,

@@ -6,6 +6,7 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Rename;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,18 +59,34 @@ public final class EndangeredFiles {
     return files;
   }
 
-  /** The files that live only because they are open, by this node and maybe by others. */
-  public static List<Long> namelessOpenBy(Namespace namespace, int node) {
+  /**
+   * The files whose memory an open of this node keeps: those without a name, and evictable ones
+   * that it does not write.
+   */
+  public static List<Long> keptBy(Namespace namespace, int node, LongPredicate evictable) {
     Inodes inodes = namespace.inodes();
     Nodes.Member member = namespace.nodes().find(node);
     if (member == null) {
       return List.of();
     }
-    return member.opens().filter(id -> isNameless(inodes.find(id))).toList();
+    return member
+        .opens()
+        .filter(
+            id ->
+                isNameless(inodes.find(id)) || (evictable.test(id) && onlyReads(inodes, id, node)))
+        .toList();
   }
 
   private static boolean isNameless(@Nullable Inode inode) {
     return inode != null && inode.links == 0;
+  }
+
+  private static boolean onlyReads(Inodes inodes, long file, int node) {
+    Inode inode = inodes.find(file);
+    return inode != null
+        && inode.opens != null
+        && !inode.opens.writes(node)
+        && !inodes.delegations().isDelegated(file);
   }
 
   private static @Nullable Inode named(Inodes inodes, long parent, ByteString name) {

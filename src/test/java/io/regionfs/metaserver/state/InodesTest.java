@@ -22,7 +22,7 @@ class InodesTest {
   }
 
   private List<Long> nameless() {
-    return EndangeredFiles.namelessOpenBy(tree.namespace, 1);
+    return EndangeredFiles.keptBy(tree.namespace, 1, file -> false);
   }
 
   @Test
