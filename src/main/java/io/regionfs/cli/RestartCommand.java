@@ -5,6 +5,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.RestartMessages;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.restart.KeptConnection;
 import io.regionfs.restart.Watchdog;
 import io.regionfs.restart.WatchdogNote;
 import java.nio.file.Path;
@@ -104,19 +105,19 @@ final class RestartCommand implements Callable<Integer> {
     return Main.DONE;
   }
 
-  /** The watchdog limits the wait. */
+  /** A watchdog gives up before this wait ends; a supervisor never does. */
   private static RunningMounts.Entry awaitSuccessor(RunningMounts.Entry before)
       throws InterruptedException {
     RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
+    Path file = running.watchdogNote(before.mountPoint());
     long end = System.nanoTime() + Watchdog.PATIENCE.multipliedBy(2).toNanos();
     while (System.nanoTime() - end < 0) {
-      WatchdogNote note = WatchdogNote.read(running.watchdogNote(before.mountPoint()));
+      WatchdogNote note = WatchdogNote.read(file);
       Optional<RunningMounts.Entry> now = running.at(before.mountPoint());
       if (now.isPresent() && now.get().pid() != before.pid() && now.get().isRunning()) {
         return now.get();
       }
-      if (!note.isHeld()
-          && note.equals(WatchdogNote.read(running.watchdogNote(before.mountPoint())))) {
+      if (!note.isHeld() && !KeptConnection.exists(file) && note.equals(WatchdogNote.read(file))) {
         throw new CommandException(
             "the mount has ended"
                 + (note.reason().isEmpty() ? "" : ", because " + note.reason())

@@ -35,6 +35,7 @@ import io.regionfs.monitor.WebPage;
 import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.Processes;
 import io.regionfs.proto.ProcessSite;
+import io.regionfs.restart.KeptConnection;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.WatchdogNote;
 import io.regionfs.store.LentMemory;
@@ -46,6 +47,7 @@ import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -410,7 +412,8 @@ public final class Node implements ServingProcess {
               + ": unmount that one first: "
               + Program.command("umount", options.mountPoint()));
     }
-    if (WatchdogNote.read(running.watchdogNote(options.mountPoint())).isHeld()) {
+    Path note = running.watchdogNote(options.mountPoint());
+    if (WatchdogNote.read(note).isHeld() || KeptConnection.exists(note)) {
       throw new CommandException(
           options.mountPoint()
               + " is mounted already, and its process is being restarted: wait, or "

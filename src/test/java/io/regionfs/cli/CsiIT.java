@@ -418,6 +418,7 @@ class CsiIT extends SharedCluster {
       ClusterFixture.kill(cluster.node(mnt));
       await("no watchdog counts the time", () -> !WatchdogNote.read(note).isHeld());
       assertThat(cluster.regionfs("status", mnt).err()).contains("Programs wait for it");
+      assertThat(cluster.mount(mnt).err()).contains("is being restarted");
       for (String role : List.of("mount", "driver")) {
         pod(role).destroy();
         await(role + " ends", () -> !pod(role).isAlive());
