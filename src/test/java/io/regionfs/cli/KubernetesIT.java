@@ -134,7 +134,7 @@ class KubernetesIT {
   @Tag("quick")
   @Order(3)
   void programsOutliveThePodsOfTheChart() throws Exception {
-    SteadyPods programs = new SteadyPods(kube, kube.nodes());
+    SteadyPods programs = new SteadyPods(kube);
     for (String component : List.of("node", "driver")) {
       for (int round = 0; round < Rounds.of(1, 20); round++) {
         kube.sh("kubectl delete " + kube.podOf(component, 1));
@@ -317,7 +317,7 @@ class KubernetesIT {
   @Order(8)
   void programsOutliveThePodsOfFullAndBusyNodes() throws Exception {
     awaitGuarded();
-    SteadyPods programs = new SteadyPods(kube, kube.nodes());
+    SteadyPods programs = new SteadyPods(kube);
     for (int node : kube.nodes()) {
       kube.occupy(node);
     }
@@ -405,7 +405,7 @@ class KubernetesIT {
   @Test
   @Order(10)
   void aPodWithAWrongSecretIsNotReadyAndGetsNoMount() throws Exception {
-    SteadyPods programs = new SteadyPods(kube, kube.nodes());
+    SteadyPods programs = new SteadyPods(kube);
     kube.sh(
         "kubectl -n regionfs create secret generic wrong --from-literal=secret=" + "2b".repeat(32));
     try {
@@ -559,7 +559,7 @@ class KubernetesIT {
         "helm install regionfs first/*.tgz -n regionfs --wait --set node.memory=256Mi,monitoring.enabled=true --set-string storageClasses.regionfs.parameters.replicas=2");
     assertThat(kube.regionfs("--version")).contains("0.4.0");
     String secret = kube.sh(SECRET);
-    SteadyPods programs = new SteadyPods(kube, kube.nodes());
+    SteadyPods programs = new SteadyPods(kube);
     String sums =
         kube.inPod("on-1", "mkdir /v/d; cd /v/d; head -c 8M /dev/urandom | split -b 64K; md5sum *")
             .succeeded()

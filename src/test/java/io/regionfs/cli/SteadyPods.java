@@ -14,13 +14,11 @@ final class SteadyPods {
   /** For each pod, how many lines of its log have been checked. */
   private final Map<String, Integer> linesSeen = new TreeMap<>();
 
-  /**
-   * @param nodes get one pod each; the first is the home of the file that they share
-   */
-  SteadyPods(KubeCluster kube, List<Integer> nodes) throws Exception {
+  /** Starts one on each node. The first node is the home of the file that they share. */
+  SteadyPods(KubeCluster kube) throws Exception {
     this.kube = kube;
     String claim = kube.claim("steady", "64Mi");
-    for (int node : nodes) {
+    for (int node : kube.nodes()) {
       String name = "on-" + node;
       kube.start(
           KubeCluster.pod(name, node, claim, "exec python3 /srv/steady.py")
